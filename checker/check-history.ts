@@ -8,43 +8,43 @@
  */
 
 import { memoize } from "./base/memoize.js";
-import type { ConsistencyName } from "./consistency/models.js";
+import { errorMessage, formatCount } from "./base/text.js";
+import { type NamedResults, nameResults } from "./checks.js";
 import {
   assumeEmptyAnswer,
   assumeNamedLocks,
   assumeOtherShape,
   separateEmptyText,
 } from "./compare-values.js";
+import type { ConsistencyName } from "./consistency/models.js";
 import { assumeAbsentRows } from "./history/absent-rows.js";
-import type { FindReading } from "./history/search-readings.js";
-import { findUnusedAnswer, findUnusedCounts, findUnusedMember } from "./history/unused.js";
+import { formatRecord } from "./history/from-code.js";
 import { assumeInitial, findInitialRows, type Initial, withInitial } from "./history/initial.js";
 import type { History } from "./history/operation.js";
 import { columnsOf, OK, withChanges } from "./history/operation-columns.js";
 import { formatProblem, type Problem } from "./history/problems.js";
-import { type ReadHistory, readHistory, type ReadOptions } from "./history/reader.js";
+import { type ReadHistory, type ReadOptions, readHistory } from "./history/reader.js";
+import type { FindReading } from "./history/search-readings.js";
 import { suggestModel } from "./history/suggest-model.js";
 import { transactionsOf } from "./history/transactions.js";
+import { findUnusedAnswer, findUnusedCounts, findUnusedMember } from "./history/unused.js";
 import type { LevelName } from "./isolation/levels.js";
 import {
   CHECK_NAMES,
   type CheckName,
-  judgeHistory,
   type JudgeOptions,
+  judgeHistory,
   type RunVerdict,
 } from "./judge.js";
 import type { ModelName } from "./model/models.js";
+import { checkCompletion } from "./run/completion.js";
+import { readRunRecord } from "./run/run-record.js";
+import { describeUnknownOperations } from "./unknown-operations.js";
 import type { CheckResult } from "./verdict.js";
 import { chooseWorkload, type WorkloadChoice } from "./workload/detect.js";
 import { checkFinalReads } from "./workload/final-reads.js";
 import { withoutClientCrashes } from "./workload/kafka.js";
 import { type CheckableWorkload, checkerForWorkload, checkWorkload } from "./workload/workload.js";
-import { checkCompletion } from "./run/completion.js";
-import { readRunRecord } from "./run/run-record.js";
-import { describeUnknownOperations } from "./unknown-operations.js";
-import { formatCount, errorMessage } from "./base/text.js";
-import { formatRecord } from "./history/from-code.js";
-import { nameResults, type NamedResults } from "./checks.js";
 
 type Expected = CheckName | ConsistencyName | LevelName;
 

@@ -17,6 +17,7 @@ import {
   type TransactionWorkload,
   type TxnHistory,
 } from "./history/transaction-columns.js";
+import { transactionsAs } from "./history/transactions.js";
 import { countPassSteps } from "./isolation/choices.js";
 import { type Committed, restrict, withoutMissedRows } from "./isolation/committed.js";
 import { decide, decideAll, findsSerialOrder } from "./isolation/decide.js";
@@ -24,25 +25,24 @@ import type { Decision } from "./isolation/decision.js";
 import { derive } from "./isolation/derivation.js";
 import { type Certificate, emptyDetails, type IsolationDetails } from "./isolation/details.js";
 import { txnsOf } from "./isolation/inferred-anomaly.js";
-import { countLostAppends } from "./isolation/lost-appends.js";
 import {
   implies,
-  type Level,
   LEVELS,
+  type Level,
   levelNamed,
   levelProblems,
   REPEATABLE_READ,
   strongestOf,
   weakestOf,
 } from "./isolation/levels.js";
+import { countLostAppends } from "./isolation/lost-appends.js";
 import { minimalTransactions } from "./isolation/minimal.js";
-import { observe, type Observed } from "./isolation/observed.js";
+import { type Observed, observe } from "./isolation/observed.js";
 import { withMissedRows } from "./isolation/predicates.js";
 import { separateWrites } from "./isolation/repeats.js";
-import { checkRetries, findRetries } from "./isolation/retries.js";
 import { replay } from "./isolation/replay.js";
+import { checkRetries, findRetries } from "./isolation/retries.js";
 import { type CheckResult, toValidity } from "./verdict.js";
-import { transactionsAs } from "./history/transactions.js";
 
 /** What the transactions do, and which levels they must have. */
 export interface IsolationOptions {

@@ -4,19 +4,19 @@ import { checkAsTransactions } from "./check-as-transactions.js";
 import type { Json } from "./history/event.js";
 import { copyOperation, type History, type Operation } from "./history/operation.js";
 import { columnsFrom, columnsOf } from "./history/operation-columns.js";
-import { findRefusals, RefusingKey } from "./linearizability/refusals.js";
-import { createModel } from "./model/models.js";
-import { isGet, isPut, valueOf } from "./model/kv.js";
-import { builtInName, type Model } from "./model/model.js";
-import { casPair } from "./model/register.js";
-import { createScannedKv, isScan, projectToKeys } from "./model/scan.js";
-import { isRefused } from "./model/answer.js";
 import type { KeyCheck } from "./linearizability/key-check.js";
 import { ObjectKey } from "./linearizability/object-key.js";
+import { findRefusals, RefusingKey } from "./linearizability/refusals.js";
 import { registersIn } from "./linearizability/register-history.js";
 import { RegisterKey } from "./linearizability/register-key.js";
 import { ScannedKeys } from "./linearizability/scanned-keys.js";
 import { effective, isRegisterModel, splitIntoParts } from "./linearizability/split.js";
+import { isRefused } from "./model/answer.js";
+import { isGet, isPut, valueOf } from "./model/kv.js";
+import { builtInName, type Model } from "./model/model.js";
+import { createModel } from "./model/models.js";
+import { casPair } from "./model/register.js";
+import { createScannedKv, isScan, projectToKeys } from "./model/scan.js";
 
 /**
  * Splits the history into independent parts, and returns a check for each part. A check that needs

@@ -11,22 +11,22 @@
  * `run/tested.ts`.
  */
 
+import { createKeyChecks } from "./check-keys.js";
 import type { History } from "./history/operation.js";
 import { columnsOf, withChanges } from "./history/operation-columns.js";
-import type { CheckResult } from "./verdict.js";
 import type { LinearizabilityDetails } from "./linearizability/details.js";
 import type { KeyCheck, KeyResult } from "./linearizability/key-check.js";
-import { createKeyChecks } from "./check-keys.js";
 import {
   countWork,
   createExplainBudget,
   EXPLAINED_MAX,
+  mergeResults,
   ROUND_STEPS,
   STEPS_MAX,
-  mergeResults,
 } from "./linearizability/merge.js";
 import { choose, type ModelChoice } from "./linearizability/split.js";
 import { requireResults, requireUseOfResults } from "./linearizability/test-mistakes.js";
+import type { CheckResult } from "./verdict.js";
 
 /** The model, and the limits of the search. */
 export interface LinearizableOptions extends ModelChoice {

@@ -1,26 +1,26 @@
 /** The results of a history by the names of their checkers, each with its type. */
 
+import { type BuiltInName, isAmong } from "./checker-names.js";
+import type { StrongestDetails } from "./consistency/strongest-details.js";
+import type { IsolationDetails } from "./isolation/details.js";
+import type { LinearizabilityDetails } from "./linearizability/details.js";
+import type { AvailabilityDetails } from "./run/availability.js";
 import type { CompletionDetails } from "./run/completion.js";
 import type { ConvergenceDetails } from "./run/convergence-details.js";
 import type { PerformanceDetails } from "./run/performance-details.js";
+import type { RunRecord } from "./run/run-record.js";
+import type { SurvivalDetails } from "./run/survival.js";
 import type { TestedDetails } from "./run/tested.js";
 import type { StalenessDetails } from "./staleness/details.js";
 import type { CheckResult } from "./verdict.js";
-import type { LinearizabilityDetails } from "./linearizability/details.js";
-import type { EventualSetDetails } from "./workload/eventual-set.js";
-import type { IsolationDetails } from "./isolation/details.js";
-import type { SurvivalDetails } from "./run/survival.js";
-import type { StrongestDetails } from "./consistency/strongest-details.js";
-import type { AvailabilityDetails } from "./run/availability.js";
-import type { RunRecord } from "./run/run-record.js";
 import type { BankDetails } from "./workload/bank.js";
 import type { CounterDetails } from "./workload/counter.js";
-import type { SetFullDetails } from "./workload/set-full.js";
-import type { TotalQueueDetails } from "./workload/total-queue.js";
+import type { EventualCounterDetails } from "./workload/eventual-counter.js";
+import type { EventualSetDetails } from "./workload/eventual-set.js";
 import type { FindingDetails } from "./workload/evidence.js";
 import type { KafkaDetails } from "./workload/kafka.js";
-import type { EventualCounterDetails } from "./workload/eventual-counter.js";
-import { isAmong, type BuiltInName } from "./checker-names.js";
+import type { SetFullDetails } from "./workload/set-full.js";
+import type { TotalQueueDetails } from "./workload/total-queue.js";
 
 /** The checkers whose results always have details, unless they could not begin or have thrown. */
 const DETAILED = [

@@ -4,6 +4,7 @@
  */
 
 import { isArray, type Json } from "./base/json.js";
+import { isExactNumber } from "./base/numbers.js";
 import { formatShort } from "./counterexample/counterexample.js";
 import { canonical } from "./history/canonical.js";
 import type { History, Operation } from "./history/operation.js";
@@ -16,6 +17,7 @@ import {
 } from "./history/operation-columns.js";
 import type { FindReading } from "./history/search-readings.js";
 import { NULL } from "./history/values.js";
+import { parseRows } from "./model/predicate.js";
 import { casPair } from "./model/register.js";
 import {
   answerOf,
@@ -25,8 +27,6 @@ import {
   signatureOf,
 } from "./model/signatures.js";
 import { parseMicroOps } from "./workload/written-once.js";
-import { isExactNumber } from "./base/numbers.js";
-import { parseRows } from "./model/predicate.js";
 
 interface ShapeOptions {
   /** Whether a read returns a list of the elements that were stored, instead of one value. */

@@ -7,9 +7,9 @@
 import { isObject, type Json } from "./base/json.js";
 import { draw, uniformIndex } from "./base/random.js";
 import type { History, Operation } from "./history/operation.js";
+import { columnsOf } from "./history/operation-columns.js";
 import { readRunRecord } from "./run/run-record.js";
 import type { CheckResult } from "./verdict.js";
-import { columnsOf } from "./history/operation-columns.js";
 
 /** How a key, and the numbers that are written to it, are sent to the database. */
 export interface EdgeCase {

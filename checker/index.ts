@@ -3,8 +3,8 @@
 export type { Json } from "./base/json.js";
 export {
   type CheckedHistory,
-  checkHistory,
   type CheckOptions,
+  checkHistory,
   HistoryError,
 } from "./check-history.js";
 export { checkIsolation, type IsolationOptions } from "./check-isolation.js";
@@ -23,34 +23,34 @@ export { checkStrongest, strongestConsistency } from "./consistency/strongest.js
 export { drawAnomalyText } from "./counterexample/anomaly-text.js";
 export { drawCounterexample } from "./counterexample/picture.js";
 export {
-  type OpEvent,
   type FaultEvent,
-  type RunEvent,
   type HistoryEvent,
   isOpEvent,
+  type OpEvent,
+  type RunEvent,
 } from "./history/event.js";
-export type { Problem } from "./history/problems.js";
 export { type Initial, withInitial } from "./history/initial.js";
-export type { RecordFunction } from "./history/record-map.js";
-export type { Operation, History } from "./history/operation.js";
-export { pairEvents, Pairing } from "./history/pair.js";
+export type { History, Operation } from "./history/operation.js";
+export { Pairing, pairEvents } from "./history/pair.js";
+export type { Problem } from "./history/problems.js";
 export {
   HistoryReader,
   type ReadHistory,
-  readHistory,
   type ReadOptions,
   type ReadResult,
+  readHistory,
 } from "./history/reader.js";
+export type { RecordFunction } from "./history/record-map.js";
 export { fromOperations } from "./history/transactions.js";
 export type { IsolationDetails } from "./isolation/details.js";
 export {
-  type Checker,
-  type CustomResult,
-  type CheckName,
   CHECK_NAMES,
-  linearizable,
-  judgeHistory,
+  type Checker,
+  type CheckName,
+  type CustomResult,
   type JudgeOptions,
+  judgeHistory,
+  linearizable,
   type RunVerdict,
 } from "./judge.js";
 export type { LinearizabilityDetails } from "./linearizability/details.js";
@@ -58,21 +58,21 @@ export { INCONSISTENT, type Model, ModelError } from "./model/model.js";
 export { createModel, MODEL_NAMES } from "./model/models.js";
 export { casRegister, register } from "./model/register.js";
 export type { Signature, Signatures } from "./model/signatures.js";
-export { type ModelSpec, type NondeterministicModelSpec, defineModel } from "./model/user.js";
-export type { ConvergenceDetails } from "./run/convergence-details.js";
+export { defineModel, type ModelSpec, type NondeterministicModelSpec } from "./model/user.js";
 export { checkConvergence, checkDurability } from "./run/convergence.js";
+export type { ConvergenceDetails } from "./run/convergence-details.js";
+export { checkPerformance, measurePerformance } from "./run/performance.js";
 export type {
   Figures,
   KindFigures,
   Latency,
   PerformanceDetails,
 } from "./run/performance-details.js";
-export { checkPerformance, measurePerformance } from "./run/performance.js";
 export { checkTested } from "./run/tested.js";
 export type { StalenessDetails } from "./staleness/details.js";
 export { checkWeakRegister } from "./staleness/regular.js";
 export { checkStaleness } from "./staleness/staleness.js";
-export type { Validity, CheckResult } from "./verdict.js";
+export type { CheckResult, Validity } from "./verdict.js";
 export { checkBank } from "./workload/bank.js";
 export { checkCausalReverse } from "./workload/causal-reverse.js";
 export { checkCounter, checkPnCounter } from "./workload/counter.js";
@@ -80,8 +80,8 @@ export { detectWorkload } from "./workload/detect.js";
 export { checkLongFork } from "./workload/long-fork.js";
 export { checkMonotonic } from "./workload/monotonic.js";
 export { checkFifoQueue } from "./workload/queue.js";
-export { checkSetFull } from "./workload/set-full.js";
 export { checkSet } from "./workload/set.js";
+export { checkSetFull } from "./workload/set-full.js";
 export { checkTotalQueue } from "./workload/total-queue.js";
 export { checkUniqueIds } from "./workload/unique-ids.js";
-export { checkWorkload, type CheckableWorkload } from "./workload/workload.js";
+export { type CheckableWorkload, checkWorkload } from "./workload/workload.js";

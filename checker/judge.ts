@@ -13,45 +13,45 @@
 
 import { isObject } from "./base/json.js";
 import { countWhile } from "./base/lists.js";
+import { errorMessage, formatCount } from "./base/text.js";
+import { checkLinearizable, type LinearizableOptions } from "./check-linearizable.js";
+import { type CheckerName, isAmong, toCheckerName } from "./checker-names.js";
+import { type DetailsByChecker, findDetails, hasAllowedExits, hasComparedDumps } from "./checks.js";
 import { checkStrongest } from "./consistency/strongest.js";
-import { checkConvergence, checkDurability } from "./run/convergence.js";
+import { checkIntact } from "./edge-cases.js";
 import type { FaultEvent } from "./history/event.js";
 import { cutHistory, type History } from "./history/operation.js";
 import { columnsOf } from "./history/operation-columns.js";
-import { checkLinearizable, type LinearizableOptions } from "./check-linearizable.js";
 import { isModelError } from "./model/model.js";
 import { createModel } from "./model/models.js";
 import { checkAvailability } from "./run/availability.js";
+import { checkCompletion, checkRecovery } from "./run/completion.js";
+import { checkConvergence, checkDurability } from "./run/convergence.js";
+import { nameFaults } from "./run/fault-names.js";
+import { checkLogs } from "./run/logs.js";
+import { countLostWrites, scoreLostWrites } from "./run/lost-writes.js";
 import { checkPerformance } from "./run/performance.js";
 import { checkProtocol } from "./run/protocol.js";
-import { checkStaleness } from "./staleness/staleness.js";
+import { fieldsOf, isReadAtRest, readRunRecord, textOf } from "./run/run-record.js";
+import { checkRobustness, checkSurvival } from "./run/survival.js";
 import { checkTested } from "./run/tested.js";
-import { checkIntact } from "./edge-cases.js";
+import { checkStaleness } from "./staleness/staleness.js";
+import { describeUnknownOperations } from "./unknown-operations.js";
 import {
+  type CheckResult,
+  formatAnswer,
   type LostWrites,
   SEVERITY,
   type Validity,
   worstValidity,
-  type CheckResult,
-  formatAnswer,
 } from "./verdict.js";
-import { describeUnknownOperations } from "./unknown-operations.js";
 import {
-  checkWorkload,
-  checkerForWorkload,
-  type CheckableWorkload,
   CHECKERS_OF_FINAL_STATE,
+  type CheckableWorkload,
+  checkerForWorkload,
+  checkWorkload,
   WORKLOAD_CHECKERS,
 } from "./workload/workload.js";
-import { errorMessage, formatCount } from "./base/text.js";
-import { checkCompletion, checkRecovery } from "./run/completion.js";
-import { checkLogs } from "./run/logs.js";
-import { nameFaults } from "./run/fault-names.js";
-import { countLostWrites, scoreLostWrites } from "./run/lost-writes.js";
-import { fieldsOf, isReadAtRest, readRunRecord, textOf } from "./run/run-record.js";
-import { checkRobustness, checkSurvival } from "./run/survival.js";
-import { findDetails, hasAllowedExits, hasComparedDumps, type DetailsByChecker } from "./checks.js";
-import { toCheckerName, isAmong, type CheckerName } from "./checker-names.js";
 
 export { checkerForWorkload };
 

@@ -1,9 +1,9 @@
 /** The result of a checker: valid, unknown or invalid, with the events that prove it. */
 
-import type { ProofExtent } from "./history/proof-extent.js";
 import { formatNumber } from "./base/text.js";
-import type { Row } from "./row.js";
 import type { CheckerName } from "./checker-names.js";
+import type { ProofExtent } from "./history/proof-extent.js";
+import type { Row } from "./row.js";
 
 /**
  * Combined verdicts take the highest severity: unknown never hides invalid and never counts as

@@ -4,8 +4,8 @@ import { isArray, isObject, type Json } from "../checker/base/json.js";
 import { majorityOf } from "../checker/base/quorum.js";
 import { definitionOf, FAULT_KINDS } from "./fault.js";
 import type { FaultDefinition } from "./fault-definition.js";
-import type { LinkName } from "./system.js";
 import { areClients } from "./schedule/target-fields.js";
+import type { LinkName } from "./system.js";
 
 export interface AbsentNodes {
   readonly how: NonNullable<FaultDefinition["takesAway"]>;

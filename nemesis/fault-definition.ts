@@ -7,11 +7,11 @@
  */
 
 import type * as z from "zod";
+import type { FaultLimits, FaultSupport } from "./fault-support.js";
 import type { Begin, InjectionContext } from "./inject/injection-context.js";
 import type { LabelledDraw } from "./schedule/draw.js";
 import type { Draws, FaultParams, Param, Values } from "./schedule/fault-params.js";
 import type { PartitionPattern } from "./schedule/grudge.js";
-import type { FaultLimits, FaultSupport } from "./fault-support.js";
 import type { InjectionResult, NodeName, NodeSelector, System, Target } from "./system.js";
 
 /**

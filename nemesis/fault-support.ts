@@ -6,12 +6,12 @@
 import type { FaultKind } from "./fault-kinds.js";
 import type {
   CutMode,
-  Distribution,
-  PacketEffects,
-  System,
   Damage,
   DiskFailure,
+  Distribution,
+  PacketEffects,
   Signal,
+  System,
 } from "./system.js";
 
 /** Limits on the options of faults. An absent list allows every value, unless it says otherwise. */

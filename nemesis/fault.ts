@@ -20,7 +20,7 @@ import { PROMOTE } from "./faults/promote.js";
 import { CRASH_LOOP, ROLLING } from "./faults/restarts.js";
 import { STARVE } from "./faults/starve.js";
 import { UPGRADE } from "./faults/upgrade.js";
-import { type Param, type Values, MILLISECONDS, oneOf } from "./schedule/fault-params.js";
+import { MILLISECONDS, oneOf, type Param, type Values } from "./schedule/fault-params.js";
 import { listCutLinks } from "./schedule/grudge.js";
 import { isClient, type LinkName } from "./system.js";
 

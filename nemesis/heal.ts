@@ -1,16 +1,16 @@
 /** Repairs what a crashed run left broken, according to its undo journal. */
 
 import { existsSync } from "node:fs";
-import type { ProcessId } from "./system.js";
-import { openUndoJournal, readUndoJournal, type Undo } from "./host/undo-journal.js";
+import { errorMessage } from "../checker/base/text.js";
 import { removeFaketimeFiles } from "./host/faketime.js";
+import { restoreFile } from "./host/files.js";
+import { hasEnded, isAlive, readProcess } from "./host/processes.js";
+import { findExecutable, runSystemTool } from "./host/run-program.js";
+import { openUndoJournal, readUndoJournal, type Undo } from "./host/undo-journal.js";
 import { TABLE } from "./network/firewall.js";
 import { closeSharedDevice } from "./network/shared-devices.js";
+import type { ProcessId } from "./system.js";
 import { poll } from "./timeout.js";
-import { restoreFile } from "./host/files.js";
-import { isAlive, hasEnded, readProcess } from "./host/processes.js";
-import { findExecutable, runSystemTool } from "./host/run-program.js";
-import { errorMessage } from "../checker/base/text.js";
 
 export interface HealResult {
   /** Descriptions of everything that was repaired or no longer needed repair. */

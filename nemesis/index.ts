@@ -8,38 +8,38 @@
  * links between TCP servers.
  */
 
-export { type Fault, FAULT_KINDS, type FaultKind, type TimedFault } from "./fault.js";
+export { FAULT_KINDS, type Fault, type FaultKind, type TimedFault } from "./fault.js";
 export type { FaultSupport } from "./fault-support.js";
 export { heal } from "./heal.js";
 export { openDataDisk } from "./host/data-disk.js";
 export { createFakeClock } from "./host/faketime.js";
+export { createFaultyDisk } from "./host/faulty-disk.js";
 export { damageFiles, wipeFolder } from "./host/files.js";
 export { createProcessGroupTarget, createProcessTarget } from "./host/process-group.js";
-export { createFaultyDisk } from "./host/faulty-disk.js";
-export { type UndoJournal, openUndoJournal } from "./host/undo-journal.js";
+export { openUndoJournal, type UndoJournal } from "./host/undo-journal.js";
 export { describeSupport, listSupportedFaults } from "./inject/capabilities.js";
 export { createInjector } from "./inject/injector.js";
 export type { Address } from "./network/endpoint.js";
 export { openLinks } from "./network/links.js";
-export { type Namespaces, openNamespaces, explainNoNamespaces } from "./network/namespaces.js";
+export { explainNoNamespaces, type Namespaces, openNamespaces } from "./network/namespaces.js";
 export type { Links, LinksOptions } from "./network/relay.js";
 export {
+  type RunScheduleOptions,
   runSchedule,
   type ScheduleEvent,
-  type RunScheduleOptions,
   type ScheduleResult,
 } from "./run-schedule.js";
-export { completeGrudge, bridge, type Grudge, isolate } from "./schedule/grudge.js";
-export { drawFaults, type DrawOptions } from "./schedule/draw-faults.js";
+export { type DrawOptions, drawFaults } from "./schedule/draw-faults.js";
+export { bridge, completeGrudge, type Grudge, isolate } from "./schedule/grudge.js";
 export { readScript } from "./schedule/script.js";
 export { validateSchedule } from "./schedule/validate-schedule.js";
 export {
-  type OperatorAction,
-  type NodeName,
   CLIENTS,
-  type Target,
-  type Network,
-  type System,
   type InjectionResult,
+  type Network,
+  type NodeName,
+  type OperatorAction,
+  type System,
+  type Target,
 } from "./system.js";
 export { REAL_TIME, type Time } from "./time.js";

@@ -7,13 +7,13 @@
  * `broken`.
  */
 
+import { errorMessage } from "../checker/base/text.js";
 import { nameFault, type TimedFault } from "./fault.js";
 import { Injector, type InjectorOptions } from "./inject/injector.js";
-import type { System, FaultDetails } from "./system.js";
-import { sleepUntil } from "./timeout.js";
-import { REAL_TIME, type Time } from "./time.js";
-import { errorMessage } from "../checker/base/text.js";
 import { stopsNodes } from "./schedule/draw-faults.js";
+import type { FaultDetails, System } from "./system.js";
+import { REAL_TIME, type Time } from "./time.js";
+import { sleepUntil } from "./timeout.js";
 
 /**
  * Each fault has a begin and an end event. A fault that stops nodes, or an action, begins before

@@ -8,10 +8,10 @@ import { type MatcherOptions, matchers } from "./library/matchers.js";
 
 export {
   type HistoryLike,
-  toHistory,
   type MatcherOptions,
   type MatcherResult,
   matchers,
+  toHistory,
 } from "./library/matchers.js";
 
 /** Makes it a type error to check a promise. */

@@ -2,9 +2,12 @@
 
 import { createBirpc } from "birpc";
 import { errorMessage } from "../checker/base/text.js";
-import { shareGuardian } from "./cluster/local-host.js";
 import type { Guardian } from "./cluster/guardian.js";
+import { shareGuardian } from "./cluster/local-host.js";
 import { NodeStartError } from "./cluster/node.js";
+import { isForeignCode } from "./core/foreign-code.js";
+import type { PickTrial } from "./core/trial.js";
+import { isUsageError } from "./core/usage-error.js";
 import { runTest } from "./harness/run-test.js";
 import {
   type CallerFunctions,
@@ -14,9 +17,6 @@ import {
   type WorkerFunctions,
   type WorkerJob,
 } from "./harness/worker.js";
-import type { PickTrial } from "./core/trial.js";
-import { isUsageError } from "./core/usage-error.js";
-import { isForeignCode } from "./core/foreign-code.js";
 import { ClusterKeeper } from "./run/cluster-session.js";
 
 /** The clusters that jobs have left running, by their seats. */

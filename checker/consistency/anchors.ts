@@ -7,8 +7,8 @@
  * a heuristic. All times in this file are event indexes.
  */
 
-import { INITIAL_VALUE, NONE, type Programs } from "./programs.js";
 import { countWhile } from "../base/lists.js";
+import { INITIAL_VALUE, NONE, type Programs } from "./programs.js";
 
 /** A write, the cas that replaced its value, the cas that replaced that value, and so on. */
 interface Chain {

@@ -6,28 +6,28 @@
 
 import { addEdge, sortTopologically } from "./cycle.js";
 import {
-  type StepBudget,
-  createViolation,
   createCycleViolation,
-  type RuleFinding,
-  HOLDS,
+  createViolation,
   describeNode,
-  OUT_OF_BUDGET,
+  HOLDS,
   listCycleSteps,
+  OUT_OF_BUDGET,
+  type RuleFinding,
+  type StepBudget,
 } from "./finding.js";
 import {
   type Clock,
   computeCausalOrder,
   forEachLastVisible,
-  type WriteClocks,
   visitReads,
+  type WriteClocks,
 } from "./past.js";
-import { FROM_INITIAL, type Sessions, collectSessionWrites } from "./sessions.js";
 import {
   createCausalCycleViolation,
   describeGivenStep,
   eventReference,
 } from "./session-guarantees.js";
+import { collectSessionWrites, FROM_INITIAL, type Sessions } from "./sessions.js";
 
 /**
  * CC: the causal order has no cycle, and no read returns a value that was overwritten in its causal

@@ -1,11 +1,11 @@
 /** Checks one consistency model, given by any of its names. */
 
-import type { History } from "../history/operation.js";
 import { checkLinearizable } from "../check-linearizable.js";
-import { checkSession } from "./session.js";
+import type { History } from "../history/operation.js";
 import { checkWeakRegister } from "../staleness/regular.js";
 import { type ConsistencyName, parseConsistencyName } from "./models.js";
 import { checkSequential } from "./sequential.js";
+import { checkSession } from "./session.js";
 
 export interface ConsistencyOptions {
   /** Step budget of the model's checker. The defaults differ. */

@@ -3,13 +3,13 @@
  * for which no sequentially consistent order exists either.
  */
 
-import type { EdgeList } from "./cycle.js";
+import { minimize } from "../base/minimize.js";
 import { groupRows } from "../history/int-columns.js";
 import type { Operation } from "../history/operation.js";
+import type { EdgeList } from "./cycle.js";
 import { type StepBudget, spend } from "./finding.js";
-import { type InitialValues, NO_WRITER, NONE, type Programs, buildPrograms } from "./programs.js";
+import { buildPrograms, type InitialValues, NO_WRITER, NONE, type Programs } from "./programs.js";
 import { searchOrder } from "./sequential-search.js";
-import { minimize } from "../base/minimize.js";
 
 /** Maximum number of path searches for reasons. */
 const REASONS_MAX = 300;

@@ -20,11 +20,11 @@
  * after w need an edge.
  */
 
+import { countBelow } from "../base/lists.js";
 import { addEdge, type EdgeList, sortTopologically } from "./cycle.js";
-import { spend, type StepBudget } from "./finding.js";
+import { type StepBudget, spend } from "./finding.js";
 import { buildSessionAndReadEdges } from "./past.js";
 import { INITIAL_VALUE, NONE, type Programs } from "./programs.js";
-import { countBelow } from "../base/lists.js";
 
 /** In `by`: the edge follows from a choice of the search. */
 export const BY_CHOICE = -2;

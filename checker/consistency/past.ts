@@ -1,9 +1,9 @@
 /** Computes the causal past of reads as vector clocks, along session order and reads-from. */
 
-import { addEdge, BY_SESSION, type EdgeList, createEdges, sortTopologically } from "./cycle.js";
+import { countBelow } from "../base/lists.js";
+import { addEdge, BY_SESSION, createEdges, type EdgeList, sortTopologically } from "./cycle.js";
 import { type StepBudget, spend } from "./finding.js";
 import { IS_WRITE, type Sessions, type SessionWrites } from "./sessions.js";
-import { countBelow } from "../base/lists.js";
 
 /** A vector clock: the past contains all nodes of session s before clock[s]. */
 export type Clock = Int32Array;

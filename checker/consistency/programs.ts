@@ -10,13 +10,13 @@
  * that nobody read, because they may not have happened.
  */
 
+import { addTo } from "../base/lists.js";
+import { memoize } from "../base/memoize.js";
 import type { Json } from "../history/event.js";
 import type { History, Operation } from "../history/operation.js";
 import { columnsFrom, columnsOf, type OperationColumns } from "../history/operation-columns.js";
 import { registersOf } from "../history/registers.js";
-import { INIT, NONE, markRelevant, registersIn } from "../linearizability/register-history.js";
-import { memoize } from "../base/memoize.js";
-import { addTo } from "../base/lists.js";
+import { INIT, markRelevant, NONE, registersIn } from "../linearizability/register-history.js";
 
 export { NONE };
 

@@ -9,11 +9,11 @@
  * nothing forced that. No valid order can contain all choices of the cycle.
  */
 
+import { addTo } from "../base/lists.js";
+import { Heap } from "../graph/heap.js";
 import { groupRows } from "../history/int-columns.js";
 import type { EdgeList } from "./cycle.js";
 import { INITIAL_VALUE, NONE, type Programs } from "./programs.js";
-import { Heap } from "../graph/heap.js";
-import { addTo } from "../base/lists.js";
 
 /** `first` was placed before `second`, a write to the same key, although this was not forced. */
 export interface OrderChoice {

@@ -11,9 +11,9 @@
  * impossible, no order exists.
  */
 
-import type { EdgeList } from "./cycle.js";
-import { spend, type StepBudget } from "./finding.js";
 import { computeAnchors } from "./anchors.js";
+import type { EdgeList } from "./cycle.js";
+import { type StepBudget, spend } from "./finding.js";
 import { BY_CHOICE, Saturation } from "./forced.js";
 import { type Programs, SEVERAL_WRITERS } from "./programs.js";
 import { isValidOrder } from "./replay.js";

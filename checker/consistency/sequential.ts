@@ -1,24 +1,24 @@
 /** Checks whether a history of registers is sequentially consistent. */
 
+import { formatCount } from "../base/text.js";
+import { shownOperation } from "../counterexample/counterexample.js";
 import { formatValue } from "../history/canonical.js";
 import { clientOf, eventsOf, type History, type Operation } from "../history/operation.js";
-import { shownOperation } from "../counterexample/counterexample.js";
 import { valueRead } from "../model/register.js";
-import { type StepBudget, describeOperation } from "./finding.js";
 import type { CheckResult } from "../verdict.js";
-import { hasNoOrder, findCycleReasons, shrinkOperations } from "./core.js";
-import type { SequentialDetails } from "./sequential-details.js";
+import { findCycleReasons, hasNoOrder, shrinkOperations } from "./core.js";
 import { BY_SESSION } from "./cycle.js";
+import { describeOperation, type StepBudget } from "./finding.js";
 import { BY_CHOICE, Saturation } from "./forced.js";
 import {
+  buildPrograms,
   NO_WRITER,
   type Programs,
-  buildPrograms,
   programsOf,
   SEVERAL_WRITERS,
 } from "./programs.js";
+import type { SequentialDetails } from "./sequential-details.js";
 import { type OrderSearchResult, searchOrder } from "./sequential-search.js";
-import { formatCount } from "../base/text.js";
 
 export interface SequentialOptions {
   /**

@@ -11,23 +11,23 @@
  * together with monotonic reads. If monotonic reads alone is violated, they cannot be decided.
  */
 
-import { clientOf } from "../history/operation.js";
-import { addEdge, BY_SESSION, type EdgeList, createEdges, sortTopologically } from "./cycle.js";
-import {
-  type StepBudget,
-  createViolation,
-  createCycleViolation,
-  type OrderStep,
-  type RuleFinding,
-  HOLDS,
-  describeNode,
-  OUT_OF_BUDGET,
-  spend,
-  listCycleSteps,
-} from "./finding.js";
-import { computeCausalOrder, type Clock, forEachLastVisible, visitReads } from "./past.js";
-import { FROM_INITIAL, IS_WRITE, type Sessions, collectSessionWrites } from "./sessions.js";
 import { countBelow } from "../base/lists.js";
+import { clientOf } from "../history/operation.js";
+import { addEdge, BY_SESSION, createEdges, type EdgeList, sortTopologically } from "./cycle.js";
+import {
+  createCycleViolation,
+  createViolation,
+  describeNode,
+  HOLDS,
+  listCycleSteps,
+  type OrderStep,
+  OUT_OF_BUDGET,
+  type RuleFinding,
+  type StepBudget,
+  spend,
+} from "./finding.js";
+import { type Clock, computeCausalOrder, forEachLastVisible, visitReads } from "./past.js";
+import { collectSessionWrites, FROM_INITIAL, IS_WRITE, type Sessions } from "./sessions.js";
 
 /** A read of the initial value although it had to see a write. */
 interface MissedWrite {

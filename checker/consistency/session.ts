@@ -6,15 +6,15 @@ import { valueRead } from "../model/register.js";
 import type { CheckResult } from "../verdict.js";
 import { checkCausal, checkCausalConvergence } from "./causal.js";
 import { completeProof } from "./complete-proof.js";
+import type { RuleFinding, StepBudget } from "./finding.js";
 import type { SessionDetails, SessionGuarantee } from "./session-details.js";
-import type { StepBudget, RuleFinding } from "./finding.js";
-import { type Sessions, groupBySession } from "./sessions.js";
 import {
   checkMonotonicReads,
   checkMonotonicWrites,
   checkReadYourWrites,
   checkWritesFollowReads,
 } from "./session-guarantees.js";
+import { groupBySession, type Sessions } from "./sessions.js";
 import { checkCausalMemory, checkPram } from "./views.js";
 
 export interface SessionOptions {

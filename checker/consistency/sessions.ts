@@ -7,9 +7,9 @@
  * a vector clock.
  */
 
+import { memoize } from "../base/memoize.js";
 import type { History, Operation } from "../history/operation.js";
 import { INITIAL_VALUE, NO_WRITER, NONE, programsOf, SEVERAL_WRITERS } from "./programs.js";
-import { memoize } from "../base/memoize.js";
 
 /** Value of `writer` for reads of the initial value. */
 export const FROM_INITIAL = INITIAL_VALUE;

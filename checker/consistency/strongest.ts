@@ -8,7 +8,7 @@
 
 import type { History } from "../history/operation.js";
 import { columnsOf, FAIL, OK } from "../history/operation-columns.js";
-import { toValidity, type CheckResult } from "../verdict.js";
+import { type CheckResult, toValidity } from "../verdict.js";
 import { checkConsistency } from "./check.js";
 import {
   CONSISTENCY_NAMES,

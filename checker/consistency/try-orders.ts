@@ -14,7 +14,7 @@
 
 import { groupRows } from "../history/int-columns.js";
 import type { EdgeList } from "./cycle.js";
-import { spend, type StepBudget } from "./finding.js";
+import { type StepBudget, spend } from "./finding.js";
 import { NONE, type Programs } from "./programs.js";
 
 export type SearchResult =

@@ -11,10 +11,10 @@
  * depends on the number of the viewer's operations.
  */
 
+import { addTo, countBelow } from "../base/lists.js";
 import { type StepBudget, spend } from "./finding.js";
 import { type Clock, forEachLastVisible } from "./past.js";
 import { FROM_INITIAL, type Sessions, type SessionWrites } from "./sessions.js";
-import { addTo, countBelow } from "../base/lists.js";
 
 export type ViewAnswer = "holds" | "broken" | "budget";
 

@@ -10,40 +10,40 @@
  * patterns CyclicHB and WriteHBInitRead; PRAM by the same argument.)
  */
 
+import { addTo } from "../base/lists.js";
 import { clientOf } from "../history/operation.js";
 import { addEdge, BY_SESSION, type EdgeList, sortTopologically } from "./cycle.js";
 import {
-  type StepBudget,
-  createViolation,
   createCycleViolation,
-  type RuleFinding,
-  HOLDS,
+  createViolation,
   describeNode,
-  OUT_OF_BUDGET,
-  spend,
+  HOLDS,
   listCycleSteps,
+  OUT_OF_BUDGET,
+  type RuleFinding,
+  type StepBudget,
+  spend,
 } from "./finding.js";
 import {
-  computeCausalOrder,
-  type Clock,
-  mergeClock,
-  forEachLastVisible,
   buildSessionAndReadEdges,
+  type Clock,
+  computeCausalOrder,
+  forEachLastVisible,
+  mergeClock,
 } from "./past.js";
-import {
-  FROM_INITIAL,
-  IS_WRITE,
-  type Sessions,
-  collectSessionWrites,
-  type SessionWrites,
-} from "./sessions.js";
-import { checkView, type AddGivenOrder } from "./view.js";
 import {
   createCausalCycleViolation,
   describeGivenStep,
   eventReference,
 } from "./session-guarantees.js";
-import { addTo } from "../base/lists.js";
+import {
+  collectSessionWrites,
+  FROM_INITIAL,
+  IS_WRITE,
+  type Sessions,
+  type SessionWrites,
+} from "./sessions.js";
+import { type AddGivenOrder, checkView } from "./view.js";
 
 export const checkPram = (sessions: Sessions, budget: StepBudget): RuleFinding => {
   // A node follows the earlier nodes of its session, and a read follows the write that it returned.

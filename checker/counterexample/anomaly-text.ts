@@ -5,7 +5,7 @@
 import { wrapAfter } from "../base/text.js";
 import type { ExplainedAnomaly, ShownEdge, ShownTransaction } from "../isolation/details.js";
 import { isPredicateStep } from "../model/signatures.js";
-import { formatKey, formatElement } from "./transaction-names.js";
+import { formatElement, formatKey } from "./transaction-names.js";
 
 /**
  * Draws an anomaly of the isolation checker as lines of text, without a final newline.

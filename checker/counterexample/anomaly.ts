@@ -2,7 +2,6 @@
 
 import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
-import type { ExplainedAnomaly } from "../isolation/details.js";
 import {
   findStep,
   MISSED,
@@ -10,16 +9,17 @@ import {
   type TxnHistory,
   txnValue,
 } from "../history/transaction-columns.js";
-import { findImpossibleRows, parseRows } from "../model/predicate.js";
-import { type InferredAnomaly, INITIAL, txnsOf } from "../isolation/inferred-anomaly.js";
+import type { ExplainedAnomaly } from "../isolation/details.js";
+import { INITIAL, type InferredAnomaly, txnsOf } from "../isolation/inferred-anomaly.js";
 import type { Writers } from "../isolation/writers.js";
-import {
-  TransactionNames,
-  formatKey,
-  formatElement,
-  formatPredicate,
-} from "./transaction-names.js";
+import { findImpossibleRows, parseRows } from "../model/predicate.js";
 import { AnomalyEdges, type Case } from "./evidence.js";
+import {
+  formatElement,
+  formatKey,
+  formatPredicate,
+  TransactionNames,
+} from "./transaction-names.js";
 
 export const explainAnomaly = (
   history: TxnHistory,

@@ -1,10 +1,10 @@
 /** Converts operations to the form used in counterexamples. */
 
+import { countEach } from "../base/lists.js";
 import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import { clientOf, type Operation } from "../history/operation.js";
 import type { ShownOperation } from "../linearizability/details.js";
-import { countEach } from "../base/lists.js";
 
 export function shownOperation(op: Operation): ShownOperation {
   return {

@@ -4,10 +4,10 @@
  * their *position* in the input of the search.
  */
 
-import type { SearchInput } from "../linearizability/levels.js";
-import { findPredecessor, type BlockedOperation, type DeadEnd, type Orders } from "./orders.js";
-import type { ShownDeadEnd } from "../linearizability/details.js";
 import { formatList } from "../base/text.js";
+import type { ShownDeadEnd } from "../linearizability/details.js";
+import type { SearchInput } from "../linearizability/levels.js";
+import { type BlockedOperation, type DeadEnd, findPredecessor, type Orders } from "./orders.js";
 
 /** Maximum number of dead ends in the details; further ones are counted. */
 const SHOWN_MAX = 4;

@@ -7,7 +7,8 @@
  * history, which names and micro-operations (`mop`) use.
  */
 
-import { classify, CYCLE_KINDS, PROCESS, REALTIME, RW, type Step, WR, WW } from "../graph/cycle.js";
+import { formatCount } from "../base/text.js";
+import { CYCLE_KINDS, classify, PROCESS, REALTIME, RW, type Step, WR, WW } from "../graph/cycle.js";
 import type { Json } from "../history/event.js";
 import {
   findStep,
@@ -28,7 +29,6 @@ import {
   formatPredicate,
   TransactionNames,
 } from "./transaction-names.js";
-import { formatCount } from "../base/text.js";
 
 interface Contradiction {
   /** All transactions of the proof, as numbered in the history. */

@@ -1,11 +1,11 @@
 /** Describes states of objects: "the lock is held", "the queue holds 3, 4". */
 
+import { isArray } from "../base/json.js";
 import { canonical, formatValue } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import { builtInName, type Model } from "../model/model.js";
-import { formatShort } from "./counterexample.js";
-import { isArray } from "../base/json.js";
 import { markKey } from "../sentence.js";
+import { formatShort } from "./counterexample.js";
 
 /** Maximum number of elements in a description; further ones are counted. */
 const NAMED_MAX = 6;

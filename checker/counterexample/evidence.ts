@@ -6,22 +6,22 @@
  * of `name` decides the order in the picture.
  */
 
+import { isArray } from "../base/json.js";
 import type { Json } from "../history/event.js";
-import type { ShownEdge } from "../isolation/details.js";
 import {
-  findStep,
   FAIL,
+  findStep,
   mopValue,
   NOTHING,
   READ,
   type TxnHistory,
   WRITE,
 } from "../history/transaction-columns.js";
+import type { ShownEdge } from "../isolation/details.js";
 import type { InferredAnomaly } from "../isolation/inferred-anomaly.js";
-import type { Writers } from "../isolation/writers.js";
 import { lastRead } from "../isolation/version-lists.js";
-import { type TransactionNames, formatKey, formatElement } from "./transaction-names.js";
-import { isArray } from "../base/json.js";
+import type { Writers } from "../isolation/writers.js";
+import { formatElement, formatKey, type TransactionNames } from "./transaction-names.js";
 
 /** The findings of one kind. */
 export type Case<Is extends InferredAnomaly["kind"]> = Extract<

@@ -8,11 +8,13 @@
 
 import { sameJson } from "../base/json.js";
 import { clientOf, type Operation } from "../history/operation.js";
-import { valueRead, valueWritten } from "../model/register.js";
-import { describeUniquely, formatShort, shownOperation } from "./counterexample.js";
+import { isErrorOf } from "../history/outcome.js";
 import type { Counterexample } from "../linearizability/details.js";
-import { createPartInput, type Part, positionsOf } from "./part.js";
 import { INIT, NONE, type RegisterHistory } from "../linearizability/register-history.js";
+import { Sources } from "../linearizability/sources.js";
+import { valueRead, valueWritten } from "../model/register.js";
+import { openWithKey } from "../sentence.js";
+import { describeUniquely, formatShort, shownOperation } from "./counterexample.js";
 import {
   type DeadEndDetails,
   describeBlockedOperation,
@@ -21,10 +23,8 @@ import {
   type PositionNames,
 } from "./dead-ends.js";
 import { exploreOrders, findBlockedOperation } from "./orders.js";
+import { createPartInput, type Part, positionsOf } from "./part.js";
 import type { ShrinkResult } from "./shrink.js";
-import { Sources } from "../linearizability/sources.js";
-import { isErrorOf } from "../history/outcome.js";
-import { openWithKey } from "../sentence.js";
 
 /** Maximum number of operations named in a sentence; further ones are counted. */
 const NAMED_MAX = 6;

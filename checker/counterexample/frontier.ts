@@ -9,11 +9,11 @@
  * that completes first is used.
  */
 
+import { addTo } from "../base/lists.js";
+import type { RemainingSteps } from "../base/minimize.js";
 import { NO_STEP } from "../linearizability/automaton.js";
 import type { SearchInput } from "../linearizability/levels.js";
 import type { Start } from "./orders.js";
-import { addTo } from "../base/lists.js";
-import type { RemainingSteps } from "../base/minimize.js";
 
 interface FrontierStep {
   /** The index of the event after which the object is in one of `starts`. -1 is the beginning. */

@@ -6,15 +6,17 @@
 
 import { minimize, type RemainingSteps } from "../base/minimize.js";
 import { endOf, type Operation } from "../history/operation.js";
+import { locateProof } from "../history/proof-extent.js";
+import { LOST } from "../linearizability/automaton.js";
+import type { Context, Counterexample } from "../linearizability/details.js";
 import { findBounds } from "../model/counter.js";
 import { isText } from "../model/kv.js";
 import { builtInName, type Model } from "../model/model.js";
 import { findScanPattern } from "../model/scan.js";
-import { locateProof } from "../history/proof-extent.js";
 import { shownOperation } from "./counterexample.js";
 import { describeDeadEnds } from "./dead-ends.js";
-import type { Context, Counterexample } from "../linearizability/details.js";
-import { findShortestCut, type ObjectCut, cutWeight, cutAtStart } from "./object-cut.js";
+import { describeState, toJson } from "./describe-state.js";
+import { cutAtStart, cutWeight, findShortestCut, type ObjectCut } from "./object-cut.js";
 import {
   explainCut,
   findKnownPattern,
@@ -22,9 +24,7 @@ import {
   sentenceOf,
   showsRepeatedAppend,
 } from "./object-explain.js";
-import { LOST } from "../linearizability/automaton.js";
 import type { ShrunkHistory } from "./object-shrink.js";
-import { describeState, toJson } from "./describe-state.js";
 import { findLatestSources } from "./text-shrink.js";
 
 /** Longer counterexamples are cut if that makes them shorter. */

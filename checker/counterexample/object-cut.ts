@@ -10,23 +10,23 @@
  * - A *loose* core has no order whichever of the hidden operations come in between.
  */
 
-import { endOf, type Operation } from "../history/operation.js";
-import { isGet, isText, textOf } from "../model/kv.js";
-import { builtInName, type Model } from "../model/model.js";
-import { type Automaton, LOST, ModelAutomaton, NO_STEP } from "../linearizability/automaton.js";
 import { countWhile } from "../base/lists.js";
 import type { RemainingSteps } from "../base/minimize.js";
-import { computeFrontier } from "./frontier.js";
+import { endOf, type Operation } from "../history/operation.js";
+import { type Automaton, LOST, ModelAutomaton, NO_STEP } from "../linearizability/automaton.js";
 import type { SearchInput } from "../linearizability/levels.js";
+import { Search } from "../linearizability/search.js";
+import { isGet, isText, textOf } from "../model/kv.js";
+import { builtInName, type Model } from "../model/model.js";
+import { computeFrontier } from "./frontier.js";
 import { FROM_START_MAX, isRemovable } from "./object-shrink.js";
 import {
-  type OrdersQuery,
+  exploreOrders,
   findRelevantHidden,
   type Orders,
-  exploreOrders,
+  type OrdersQuery,
   type Start,
 } from "./orders.js";
-import { Search } from "../linearizability/search.js";
 
 /** Operations that have no order from some moment on. Positions refer to `input`. */
 export interface ObjectCut {

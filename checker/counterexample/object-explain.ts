@@ -3,16 +3,18 @@
  * one sentence.
  */
 
-import { RETRY_HINT } from "../sentence.js";
+import { isArray } from "../base/json.js";
 import { countEach } from "../base/lists.js";
 import { formatList } from "../base/text.js";
-import { indexPieces, isPut } from "../model/kv.js";
 import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import { clientOf, endOf, type Operation } from "../history/operation.js";
+import { LOST } from "../linearizability/automaton.js";
 import { nameContainerOperations } from "../model/containers.js";
-import { isWriteStep, returnsValue, signatureOf } from "../model/signatures.js";
+import { indexPieces, isPut } from "../model/kv.js";
 import { builtInName, type Model } from "../model/model.js";
+import { isWriteStep, returnsValue, signatureOf } from "../model/signatures.js";
+import { RETRY_HINT } from "../sentence.js";
 import { describeUniquely, formatShort } from "./counterexample.js";
 import {
   describeBlockedOperation,
@@ -20,11 +22,9 @@ import {
   ORDER_MAX,
   type PositionNames,
 } from "./dead-ends.js";
-import type { ObjectCut } from "./object-cut.js";
-import { LOST } from "../linearizability/automaton.js";
-import { findBlockedOperation, type Start } from "./orders.js";
 import { describeState } from "./describe-state.js";
-import { isArray } from "../base/json.js";
+import type { ObjectCut } from "./object-cut.js";
+import { findBlockedOperation, type Start } from "./orders.js";
 
 interface Reason {
   readonly pattern: string;

@@ -5,9 +5,9 @@
  * No single piece can be removed from the result, unless the budget ran out.
  */
 
+import { minimize, type RemainingSteps } from "../base/minimize.js";
 import type { Operation } from "../history/operation.js";
 import type { Model } from "../model/model.js";
-import { minimize, type RemainingSteps } from "../base/minimize.js";
 
 /** The result of shrinking a history. */
 export interface ShrunkHistory {

@@ -8,9 +8,9 @@
  */
 
 import { maxBy } from "es-toolkit";
+import { countBelow } from "../base/lists.js";
 import { INIT, NONE, type RegisterHistory } from "../linearizability/register-history.js";
 import { Sources } from "../linearizability/sources.js";
-import { countBelow } from "../base/lists.js";
 
 export class Origins {
   readonly #history: RegisterHistory;

@@ -9,8 +9,8 @@
 
 import type { RemainingSteps } from "../base/minimize.js";
 import { RegisterAutomaton } from "../linearizability/automaton.js";
-import { type RegisterHistory, NONE } from "../linearizability/register-history.js";
 import type { SearchInput } from "../linearizability/levels.js";
+import { NONE, type RegisterHistory } from "../linearizability/register-history.js";
 import { Search } from "../linearizability/search.js";
 
 export interface Part {

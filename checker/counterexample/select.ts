@@ -3,9 +3,9 @@
  */
 
 import { sumBy } from "es-toolkit";
-import type { ExplainedAnomaly } from "../isolation/details.js";
-import type { TxnHistory } from "../history/transaction-columns.js";
 import { CYCLE_TYPES } from "../graph/cycle.js";
+import type { TxnHistory } from "../history/transaction-columns.js";
+import type { ExplainedAnomaly } from "../isolation/details.js";
 import { type InferredAnomalies, txnsOf } from "../isolation/inferred-anomaly.js";
 import type { Writers } from "../isolation/writers.js";
 import { explainAnomaly } from "./anomaly.js";

@@ -11,11 +11,11 @@
  * unknown outcome, would pull most of the history into the counterexample.
  */
 
-import { Origins } from "./origins.js";
-import { isIllegal, type Part, positionsOf } from "./part.js";
+import { minimize, type RemainingSteps } from "../base/minimize.js";
 import { NONE, type RegisterHistory } from "../linearizability/register-history.js";
 import { Sources } from "../linearizability/sources.js";
-import { minimize, type RemainingSteps } from "../base/minimize.js";
+import { Origins } from "./origins.js";
+import { isIllegal, type Part, positionsOf } from "./part.js";
 
 /** Number of latest operations that are tried first; doubled until they suffice. */
 const WINDOW = 16;

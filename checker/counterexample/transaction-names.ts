@@ -3,18 +3,18 @@
  * them.
  */
 
+import { isArray } from "../base/json.js";
+import { formatList } from "../base/text.js";
 import type { Json } from "../history/event.js";
-import type { ShownTransaction } from "../isolation/details.js";
 import {
   findStep,
   NEVER,
   NOT_INVOKED,
+  type TxnHistory,
   TYPE_NAMES,
   txnValue,
-  type TxnHistory,
 } from "../history/transaction-columns.js";
-import { isArray } from "../base/json.js";
-import { formatList } from "../base/text.js";
+import type { ShownTransaction } from "../isolation/details.js";
 import { markKey } from "../sentence.js";
 
 export class TransactionNames {

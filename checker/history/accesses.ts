@@ -9,13 +9,13 @@
  * adjacent, because following one key through the whole history is slow.
  */
 
+import { addTo } from "../base/lists.js";
 import { memoize } from "../base/memoize.js";
-import type { Json } from "./event.js";
 import { ValueIds } from "./elements.js";
+import type { Json } from "./event.js";
 import { accumulate } from "./int-columns.js";
 import { FAIL, INFO, NEVER, NO_KEY, OK, type OperationColumns } from "./operation-columns.js";
 import { FALSE } from "./values.js";
-import { addTo } from "../base/lists.js";
 
 /** No value: the `from` of a write and the `to` of a read. */
 export const NONE = -1;

@@ -11,6 +11,8 @@
  * predecessor completes before the call is invoked.
  */
 
+import { formatCount } from "../base/text.js";
+import { answerOf } from "../model/signatures.js";
 import { Ints } from "./growable.js";
 import type { HistoryBuilder } from "./history-builder.js";
 import { HistoryRecord, isType } from "./history-record.js";
@@ -18,8 +20,6 @@ import type { MicroOperations } from "./micro-operations.js";
 import type { Problems } from "./problems.js";
 import { ABSENT } from "./record-constants.js";
 import { FALSE, INVOKE, NULL, OK_WORD, TRUE } from "./values.js";
-import { formatCount } from "../base/text.js";
-import { answerOf } from "../model/signatures.js";
 
 /** The parts of the reader that receive the calls and their problems. */
 interface CallSinks {

@@ -3,8 +3,8 @@
  * by name, because stores and clients may return them in another order.
  */
 
-import type { Json } from "./event.js";
 import { isArray } from "../base/json.js";
+import type { Json } from "./event.js";
 
 export function canonical(value: Json): string {
   if (value === null || typeof value !== "object") return JSON.stringify(value);

@@ -3,8 +3,8 @@
  * `add nil` returns 7.
  */
 
-import { answerOf, returnsValue, signatureOf } from "../model/signatures.js";
 import { addTo } from "../base/lists.js";
+import { answerOf, returnsValue, signatureOf } from "../model/signatures.js";
 import { INFO, OK, type OperationTable, rowsByCompletion } from "./operation-columns.js";
 import { ABSENT } from "./record-constants.js";
 import { ADD, NULL } from "./values.js";

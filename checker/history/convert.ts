@@ -1,13 +1,13 @@
 /** Writes the events of a history as JSON lines, or as EDN for Jepsen's checkers. */
 
+import { isArray } from "../base/json.js";
+import { addTo } from "../base/lists.js";
 import { canonical } from "./canonical.js";
-import type { FaultEvent, RunEvent, HistoryEvent, Json } from "./event.js";
+import type { FaultEvent, HistoryEvent, Json, RunEvent } from "./event.js";
 import { isOpEvent } from "./event.js";
 import type { History } from "./operation.js";
 import { columnsOf, NEVER } from "./operation-columns.js";
 import { lineOf } from "./write.js";
-import { isArray } from "../base/json.js";
-import { addTo } from "../base/lists.js";
 
 export const OUTPUT_FORMATS = ["jsonl", "edn"] as const;
 export type OutputFormat = (typeof OUTPUT_FORMATS)[number];

@@ -12,18 +12,20 @@
  */
 
 import { answerOf, signatureOf } from "../model/signatures.js";
-import type { EventType, Json } from "./event.js";
-import type { HistoryRecord } from "./history-record.js";
-import { Problems } from "./problems.js";
-import { ABSENT } from "./record-constants.js";
-import { describeOtherSteps } from "./transaction-columns.js";
 import { takeChosenValue } from "./chosen-values.js";
 import { CodeNumbers, Keys } from "./elements.js";
+import type { EventType, Json } from "./event.js";
 import { Ints } from "./growable.js";
+import type { HistoryRecord } from "./history-record.js";
 import type { MicroOperations } from "./micro-operations.js";
-import { type NemesisEvent, faultsOf, runEventsOf } from "./nemesis-events.js";
+import { faultsOf, type NemesisEvent, runEventsOf } from "./nemesis-events.js";
+import { DUMP, type History } from "./operation.js";
 import { FAIL, INFO, NO_KEY, OK, OperationTable } from "./operation-columns.js";
+import { Pairing } from "./pair.js";
+import { Problems } from "./problems.js";
+import { ABSENT } from "./record-constants.js";
 import type { TransactionBuilder } from "./transaction-builder.js";
+import { describeOtherSteps } from "./transaction-columns.js";
 import {
   CAS,
   FAIL_WORD,
@@ -38,8 +40,6 @@ import {
   type Values,
   WRITE,
 } from "./values.js";
-import { DUMP, type History } from "./operation.js";
-import { Pairing } from "./pair.js";
 
 /** State of a process without an open operation. */
 const IDLE = -1;

@@ -10,14 +10,18 @@
 import { isObject, type JsonObject } from "../base/json.js";
 import { addTo } from "../base/lists.js";
 import { memoize } from "../base/memoize.js";
+import { parseExactJson } from "../base/numbers.js";
+import { formatCount } from "../base/text.js";
 import { prepareStrictCheck, STEPS_MAX } from "../check-isolation.js";
+import { amountOf } from "../model/counter.js";
 import { isPut } from "../model/kv.js";
 import { parseMicroOperations } from "../model/multi-register.js";
 import { nameKey } from "../model/predicate.js";
+import { answerOf } from "../model/signatures.js";
 import type { CheckResult } from "../verdict.js";
+import { canonical } from "./canonical.js";
 import type { Json } from "./event.js";
 import { endOf, type History } from "./operation.js";
-import { canonical } from "./canonical.js";
 import {
   columnsOf,
   FAIL,
@@ -28,10 +32,8 @@ import {
   type OperationColumns,
   withUnknownOutcome,
 } from "./operation-columns.js";
-import { answerOf } from "../model/signatures.js";
-import { fromRegisterSteps, transactionsOf } from "./transactions.js";
-import { NULL } from "./values.js";
 import { type FindReading, type Reading, searchReadings } from "./search-readings.js";
+import { suggestModel } from "./suggest-model.js";
 import {
   eventsOf,
   isUntimed,
@@ -40,10 +42,8 @@ import {
   type TxnHistory,
   WRITE,
 } from "./transaction-columns.js";
-import { formatCount } from "../base/text.js";
-import { amountOf } from "../model/counter.js";
-import { suggestModel } from "./suggest-model.js";
-import { parseExactJson } from "../base/numbers.js";
+import { fromRegisterSteps, transactionsOf } from "./transactions.js";
+import { NULL } from "./values.js";
 
 /**
  * One value for all keys, values by key, or "observed": for each key, the value that its first

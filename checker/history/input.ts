@@ -1,8 +1,8 @@
 /** The input and output of all format readers. */
 
-import type { HistoryBuilder } from "./history-builder.js";
 import type { CallTable } from "./calls.js";
 import type { Json } from "./event.js";
+import type { HistoryBuilder } from "./history-builder.js";
 import type { MicroOperations } from "./micro-operations.js";
 import type { Notations } from "./notations.js";
 import type { Problems } from "./problems.js";

@@ -3,9 +3,9 @@
  * of some workloads.
  */
 
+import { addTo, countBelow } from "../base/lists.js";
 import type { Json } from "./event.js";
 import { OK, type OperationTable } from "./operation-columns.js";
-import { addTo, countBelow } from "../base/lists.js";
 
 type StatedWorkload =
   (typeof MAELSTROM_WORKLOADS)[number][1] | "total-queue" | "set" | "set-full" | "pn-counter";

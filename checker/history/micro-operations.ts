@@ -6,6 +6,9 @@
  * the operation is called.
  */
 
+import { isArray } from "../base/json.js";
+import { findPredicateProblem, parsePredicate, parseRows } from "../model/predicate.js";
+import { ISOLATION_STEPS, isPredicateStep } from "../model/signatures.js";
 import type { Json } from "./event.js";
 import { Ints } from "./growable.js";
 import type { HistoryRecord } from "./history-record.js";
@@ -23,9 +26,6 @@ import {
 import type { TransactionBuilder } from "./transaction-builder.js";
 import type { TransactionWorkload } from "./transaction-columns.js";
 import { ADD, APPEND, FAIL_WORD, INVOKE, NULL, OK_WORD, R, TXN, W } from "./values.js";
-import { findPredicateProblem, parsePredicate, parseRows } from "../model/predicate.js";
-import { ISOLATION_STEPS, isPredicateStep } from "../model/signatures.js";
-import { isArray } from "../base/json.js";
 
 const OPEN_ROUND = 0x28;
 const CLOSE_ROUND = 0x29;

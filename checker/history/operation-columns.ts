@@ -10,13 +10,13 @@ import { isReadStep } from "../model/signatures.js";
 import type { Json } from "./event.js";
 import { Ints, widened } from "./growable.js";
 import { findLargest, groupRows } from "./int-columns.js";
+import { KeyNames } from "./notations.js";
 import { clientOf, copyOperation, type History, type Operation } from "./operation.js";
 import * as txn from "./transaction-columns.js";
 import { NULL, Values } from "./values.js";
-import { KeyNames } from "./notations.js";
 
 /** Codes in `type`. */
-export { OK, FAIL, INFO, TYPE_NAMES as TYPES } from "./transaction-columns.js";
+export { FAIL, INFO, OK, TYPE_NAMES as TYPES } from "./transaction-columns.js";
 
 /** The value of `completed` for an operation that did not complete. */
 export const NEVER = -1;

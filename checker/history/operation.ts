@@ -1,7 +1,7 @@
 /** An operation: an invocation and its completion. All checkers work on operations. */
 
-import { countWhile } from "../base/lists.js";
 import { isObject } from "../base/json.js";
+import { countWhile } from "../base/lists.js";
 import type { FaultEvent, Json, RunEvent } from "./event.js";
 
 /** An invocation together with its completion, if there is one. */

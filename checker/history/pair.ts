@@ -7,11 +7,11 @@
  */
 
 import { isCount } from "../base/json.js";
-import { formatList, errorMessage } from "../base/text.js";
+import { errorMessage, formatList } from "../base/text.js";
 import type { FaultEvent, HistoryEvent, Json, OpEvent, RunEvent } from "./event.js";
 import { isOpEvent } from "./event.js";
-import { countClients, type History, isDump, type Operation } from "./operation.js";
 import { toJson } from "./from-code.js";
+import { countClients, type History, isDump, type Operation } from "./operation.js";
 
 type Writable<T> = { -readonly [Name in keyof T]: T[Name] };
 

@@ -9,12 +9,14 @@
  * Pieces may be cut anywhere. Compressed files are unpacked by the caller.
  */
 
+import type { Json } from "../base/json.js";
+import { formatCount } from "../base/text.js";
 import { CallTable } from "./calls.js";
 import { assignUnknownValues } from "./chosen-values.js";
-import { type JepsenTest, translateWorkloads } from "./jepsen.js";
 import { findRepeatedValues } from "./distinct-values.js";
-import { eachLine, type FormatReader, type Input } from "./input.js";
 import { HistoryBuilder, type Irregularities } from "./history-builder.js";
+import { eachLine, type FormatReader, type Input } from "./input.js";
+import { type JepsenTest, translateWorkloads } from "./jepsen.js";
 import { LOGGED, LogFormat, MESSAGE } from "./log-format.js";
 import { MicroOperations } from "./micro-operations.js";
 import { countClients, type History } from "./operation.js";
@@ -22,15 +24,13 @@ import { columnsOf, historyOf } from "./operation-columns.js";
 import { type Problem, Problems } from "./problems.js";
 import { RecordReader } from "./record.js";
 import { RecordFormat } from "./record-format.js";
-import { PADDING, Scanner } from "./scanner.js";
 import { type RecordFunction, RecordMap } from "./record-map.js";
+import { PADDING, Scanner } from "./scanner.js";
 import { TransactionBuilder } from "./transaction-builder.js";
-import type { TxnHistory, TransactionWorkload } from "./transaction-columns.js";
+import type { TransactionWorkload, TxnHistory } from "./transaction-columns.js";
 import { splitTuples } from "./tuples.js";
 import { decodeLatin1, encodeUtf8 } from "./utf8.js";
 import { Values } from "./values.js";
-import type { Json } from "../base/json.js";
-import { formatCount } from "../base/text.js";
 
 export const FORMATS = {
   json: "JSON",

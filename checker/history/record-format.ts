@@ -4,10 +4,10 @@
  * After an invalid record, reading continues at the next line that begins with a record.
  */
 
+import { FIELD_NUMBERS, isData } from "./history-record.js";
 import type { FormatReader, Input } from "./input.js";
 import { CLOSE_LIST, COMMA, HASH, Incomplete, Malformed, OPEN_LIST, OPEN_MAP } from "./scanner.js";
 import { decodeUtf8 } from "./utf8.js";
-import { FIELD_NUMBERS, isData } from "./history-record.js";
 
 const OPEN_ROUND = 0x28;
 const CLOSE_ROUND = 0x29;

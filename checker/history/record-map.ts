@@ -2,10 +2,10 @@
 
 import { isObject, type Json } from "../base/json.js";
 import { errorMessage, formatCount, formatNumber } from "../base/text.js";
-import type { Input } from "./input.js";
-import { Malformed } from "./scanner.js";
-import { Notations } from "./notations.js";
 import { formatRecord } from "./from-code.js";
+import type { Input } from "./input.js";
+import { Notations } from "./notations.js";
+import { Malformed } from "./scanner.js";
 
 /**
  * Says what a record of a file means. A record is an object of JSON, an operation of Jepsen, a row

@@ -6,8 +6,9 @@
  * verifies the prediction by comparing the bytes that precede the value, such as `,"key":`.
  */
 
-import { FIELD_NUMBERS, isType, HistoryRecord, isTime, isData } from "./history-record.js";
+import { FIELD_NUMBERS, HistoryRecord, isData, isTime, isType } from "./history-record.js";
 import type { MicroOperations } from "./micro-operations.js";
+import { Notations } from "./notations.js";
 import {
   ABSENT,
   CLOSE,
@@ -33,8 +34,7 @@ import {
   QUOTE as QUOTATION_MARK,
   type Scanner,
 } from "./scanner.js";
-import { NULL, TXN, NEMESIS } from "./values.js";
-import { Notations } from "./notations.js";
+import { NEMESIS, NULL, TXN } from "./values.js";
 
 /** Larger times are dates: nanoseconds (or microseconds) since 1970. */
 const DATE_MIN = 1e15;

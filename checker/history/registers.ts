@@ -5,9 +5,9 @@
  * or `cas` with an unknown outcome counts as a write only. Failed operations are left out.
  */
 
+import { memoize } from "../base/memoize.js";
 import { accessesByKey, INITIAL_ID, type KeyAccesses, NONE } from "./accesses.js";
 import type { Json } from "./event.js";
-import { memoize } from "../base/memoize.js";
 import type { History, Operation } from "./operation.js";
 import { columnsOf, type OperationColumns } from "./operation-columns.js";
 

@@ -8,9 +8,9 @@
  */
 
 import { lookUp } from "../base/lists.js";
+import { parseDecimal } from "../base/numbers.js";
 import { Bytes, Ints } from "./growable.js";
-import { appendUtf8, decodeUtf8 } from "./utf8.js";
-import { FALSE, NULL, TEXT_HASH, TRUE, type Values } from "./values.js";
+import { NOTATION_BY_BYTE, type Notations } from "./notations.js";
 import {
   BACKSLASH,
   CLOSE_LIST,
@@ -36,18 +36,18 @@ import {
   UNDERSCORE,
   ZERO,
 } from "./scanner-constants.js";
-import { parseDecimal } from "../base/numbers.js";
-import { NOTATION_BY_BYTE, type Notations } from "./notations.js";
+import { appendUtf8, decodeUtf8 } from "./utf8.js";
+import { FALSE, NULL, TEXT_HASH, TRUE, type Values } from "./values.js";
 
 export {
-  QUOTE,
-  HASH,
-  COMMA,
-  COLON,
-  OPEN_LIST,
   CLOSE_LIST,
-  OPEN_MAP,
   CLOSE_MAP,
+  COLON,
+  COMMA,
+  HASH,
+  OPEN_LIST,
+  OPEN_MAP,
+  QUOTE,
 } from "./scanner-constants.js";
 
 /** The text at the scanner's position is invalid. */

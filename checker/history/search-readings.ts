@@ -3,11 +3,11 @@
  * under a set of assumptions is a *reading* (see `../check-history.ts`).
  */
 
+import { findDetails } from "../checks.js";
 import type { IsolationDetails } from "../isolation/details.js";
 import type { CheckResult } from "../verdict.js";
 import type { History } from "./operation.js";
 import { columnsOf } from "./operation-columns.js";
-import { findDetails } from "../checks.js";
 
 /** The history under an assumption, and the question that asks the user whether it holds. */
 export interface Reading {

@@ -7,10 +7,11 @@
  */
 
 import type { Predicate, Row } from "../model/predicate.js";
-import type { Json } from "./event.js";
 import { CodeNumbers, Elements } from "./elements.js";
+import type { Json } from "./event.js";
 import { Ints, widened } from "./growable.js";
 import { Lists } from "./lists.js";
+import { KeyNames } from "./notations.js";
 import { type OperationColumns, rowsByCompletion } from "./operation-columns.js";
 import {
   EMPTY_LIST,
@@ -18,14 +19,13 @@ import {
   NOT_INVOKED,
   NOTHING,
   OK,
-  READ,
-  WRITE,
   type Problem,
-  type TxnHistory,
+  READ,
   type TransactionWorkload,
+  type TxnHistory,
+  WRITE,
 } from "./transaction-columns.js";
 import { NULL, type Values } from "./values.js";
-import { KeyNames } from "./notations.js";
 
 const PROBLEMS_MAX = 100;
 

@@ -1,21 +1,21 @@
 /** The transactions of a history. */
 
+import { isArray } from "../base/json.js";
+import { memoize } from "../base/memoize.js";
+import type { RegisterStep } from "../model/model.js";
+import { ISOLATION_STEPS } from "../model/signatures.js";
 import type { Json } from "./event.js";
+import { MicroOperations } from "./micro-operations.js";
 import { copyOperation, type History, type Operation } from "./operation.js";
 import { columnsFrom, columnsOf } from "./operation-columns.js";
-import { MicroOperations } from "./micro-operations.js";
 import { TransactionBuilder } from "./transaction-builder.js";
 import {
   describeOtherSteps,
   repeatsSteps,
-  type TxnHistory,
   type TransactionWorkload,
+  type TxnHistory,
 } from "./transaction-columns.js";
 import { Values } from "./values.js";
-import { isArray } from "../base/json.js";
-import type { RegisterStep } from "../model/model.js";
-import { ISOLATION_STEPS } from "../model/signatures.js";
-import { memoize } from "../base/memoize.js";
 
 /** The transactions of a history, as read or found among its operations; null if there are none. */
 export const transactionsOf = memoize((history: History): TxnHistory | null => {

@@ -8,29 +8,29 @@
  * strings.
  */
 
+import { isArray } from "../base/json.js";
 import type { Json } from "./event.js";
+import { isPlainObject, toJson } from "./from-code.js";
 import { Bytes, Ints } from "./growable.js";
 import { appendUtf8, decodeUtf8, encodeUtf8 } from "./utf8.js";
-import { isArray } from "../base/json.js";
 import { NULL } from "./value-constants.js";
-import { isPlainObject, toJson } from "./from-code.js";
 
 export {
-  NULL,
-  TRUE,
-  FALSE,
-  INVOKE,
-  OK_WORD,
-  FAIL_WORD,
-  INFO_WORD,
-  NEMESIS,
-  TXN,
-  WRITE,
-  CAS,
-  R,
-  W,
-  APPEND,
   ADD,
+  APPEND,
+  CAS,
+  FAIL_WORD,
+  FALSE,
+  INFO_WORD,
+  INVOKE,
+  NEMESIS,
+  NULL,
+  OK_WORD,
+  R,
+  TRUE,
+  TXN,
+  W,
+  WRITE,
 } from "./value-constants.js";
 
 const CODE_MAX = 0x3fffffff;

@@ -13,9 +13,9 @@
  */
 
 import { type Digraph, EdgeList, topological } from "../graph/digraph.js";
-import type { Order } from "./levels.js";
 import { type Committed, OPEN_END } from "./committed.js";
 import { addGivenOrder, linksOf, sortedBy } from "./given-order.js";
+import type { Order } from "./levels.js";
 import type { Requirements } from "./requirements.js";
 
 /** Maximum size of all vector clocks together: half a gigabyte. */

@@ -33,13 +33,13 @@
 import { type Digraph, EdgeList } from "../graph/digraph.js";
 import { Heap } from "../graph/heap.js";
 import { type Cycle, IncrementalOrder, PERMANENT } from "../graph/incremental-order.js";
-import type { Order, CommitRule } from "./levels.js";
-import { type Committed, INITIAL_VERSION, OPEN_END } from "./committed.js";
-import { countRows, pickRows } from "../history/int-columns.js";
 import { Reach } from "../graph/reach.js";
 import { shortCycle } from "../graph/short-cycle.js";
+import { countRows, pickRows } from "../history/int-columns.js";
+import { type Committed, INITIAL_VERSION, OPEN_END } from "./committed.js";
 import { addGivenOrder, linksOf, sortedBy } from "./given-order.js";
-import { type Choice, opposite, OrderSolver } from "./order-solver.js";
+import type { CommitRule, Order } from "./levels.js";
+import { type Choice, OrderSolver, opposite } from "./order-solver.js";
 import { type Readers, readersOf } from "./readers.js";
 
 export type CommitOrder =

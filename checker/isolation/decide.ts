@@ -9,11 +9,11 @@ import { findCommitOrder } from "./commit-order.js";
 import { type Committed, restrict, withoutMissedRows } from "./committed.js";
 import type { Decision } from "./decision.js";
 import {
+  type CommitRule,
   implies,
   type Level,
   READ_COMMITTED,
   REPEATABLE_READ,
-  type CommitRule,
   type VisibilityRule,
 } from "./levels.js";
 import { listOrder } from "./list-order.js";

@@ -9,7 +9,7 @@
 
 import { addTo } from "../base/lists.js";
 import { type Committed, INITIAL_VERSION, OPEN_END } from "./committed.js";
-import type { Level, Rule, Order } from "./levels.js";
+import type { Level, Order, Rule } from "./levels.js";
 
 /** One transaction must precede another. */
 export interface Dependency {

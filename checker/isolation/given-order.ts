@@ -8,9 +8,9 @@
  */
 
 import type { EdgeList } from "../graph/digraph.js";
-import type { Order } from "./levels.js";
 import { groupRows } from "../history/int-columns.js";
 import { type Committed, OPEN_END } from "./committed.js";
+import type { Order } from "./levels.js";
 
 type Times = Pick<Committed, "txns" | "process" | "begun" | "ended">;
 

@@ -11,7 +11,7 @@ import {
   READ,
   type TxnHistory,
 } from "../history/transaction-columns.js";
-import type { InferredAnomaly, InferredAnomalies } from "./inferred-anomaly.js";
+import type { InferredAnomalies, InferredAnomaly } from "./inferred-anomaly.js";
 import type { VersionLists } from "./version-lists.js";
 import type { MopIndex, Writers } from "./writers.js";
 

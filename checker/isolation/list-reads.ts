@@ -4,8 +4,8 @@
  */
 
 import { countBelow } from "../base/lists.js";
-import { OK, FAIL, type TxnHistory } from "../history/transaction-columns.js";
-import { type InferredAnomaly, type InferredAnomalies, INITIAL } from "./inferred-anomaly.js";
+import { FAIL, OK, type TxnHistory } from "../history/transaction-columns.js";
+import { INITIAL, type InferredAnomalies, type InferredAnomaly } from "./inferred-anomaly.js";
 import { agreedLength, lastRead, type VersionLists } from "./version-lists.js";
 import type { Writers } from "./writers.js";
 

@@ -10,10 +10,10 @@ import {
   NOTHING,
   OK,
   READ,
-  WRITE,
   type TxnHistory,
+  WRITE,
 } from "../history/transaction-columns.js";
-import { type InferredAnomalies, INITIAL } from "./inferred-anomaly.js";
+import { INITIAL, type InferredAnomalies } from "./inferred-anomaly.js";
 import { lastRead, type VersionLists } from "./version-lists.js";
 import type { Writers } from "./writers.js";
 

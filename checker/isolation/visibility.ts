@@ -12,13 +12,13 @@
  */
 
 import { type EdgeList, topological } from "../graph/digraph.js";
-import type { Order, VisibilityRule } from "./levels.js";
 import { shortCycle } from "../graph/short-cycle.js";
 import { pickRows } from "../history/int-columns.js";
 import { requireCausal } from "./causal.js";
 import { type Committed, OPEN_END } from "./committed.js";
 import { CommonWriters } from "./common-writers.js";
 import { addGivenOrder, linksOf, sortedBy } from "./given-order.js";
+import type { Order, VisibilityRule } from "./levels.js";
 import { Requirements } from "./requirements.js";
 
 export type VisibilityOrder =

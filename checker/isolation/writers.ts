@@ -1,6 +1,6 @@
 /** Indexes the micro-operations of a history, and finds the writer of each element. */
 
-import { FAIL, OK, READ, WRITE, type TxnHistory } from "../history/transaction-columns.js";
+import { FAIL, OK, READ, type TxnHistory, WRITE } from "../history/transaction-columns.js";
 
 /** Each array is indexed by element. An element is one value that was written or appended. */
 export interface Writers {

@@ -1,7 +1,7 @@
 /** Details of the linearizability verdict, for reports and verdict.json. */
 
-import type { ProofExtent } from "../history/proof-extent.js";
 import type { Json } from "../history/event.js";
+import type { ProofExtent } from "../history/proof-extent.js";
 
 /**
  * One operation of a counterexample, with everything needed to draw it. Times in ns; `end` is null

@@ -17,7 +17,7 @@
  */
 
 import { findOverlaps } from "../base/overlaps.js";
-import { INIT, NONE, type RegisterNumbers, markRelevant } from "./register-history.js";
+import { INIT, markRelevant, NONE, type RegisterNumbers } from "./register-history.js";
 
 export type DistinctAnswer =
   | { readonly kind: "valid" }

@@ -1,8 +1,8 @@
 /** For queues and stacks: the intervals in which each element was added and removed. */
 
+import { countWhile } from "../base/lists.js";
 import { Interner } from "../history/canonical.js";
 import { endOf, type Operation } from "../history/operation.js";
-import { countWhile } from "../base/lists.js";
 
 /**
  * The intervals, in event indexes, of the operations that added (put) and removed (take) an

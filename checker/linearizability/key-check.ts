@@ -1,8 +1,8 @@
 /** The check of one independent part of an object, usually a key. */
 
 import type { RemainingSteps } from "../base/minimize.js";
-import { Backtracking } from "./backtracking.js";
 import type { History } from "../history/operation.js";
+import { Backtracking } from "./backtracking.js";
 import type { Counterexample } from "./details.js";
 import type { SearchInput } from "./levels.js";
 import { Portfolio } from "./portfolio.js";

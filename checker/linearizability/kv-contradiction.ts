@@ -7,10 +7,10 @@
  * rest to the search.
  */
 
-import { endOf, type Operation } from "../history/operation.js";
-import { formatShort } from "../counterexample/counterexample.js";
-import { isGet, isPut, textOf } from "../model/kv.js";
 import { countWhile } from "../base/lists.js";
+import { formatShort } from "../counterexample/counterexample.js";
+import { endOf, type Operation } from "../history/operation.js";
+import { isGet, isPut, textOf } from "../model/kv.js";
 
 export interface KvContradiction {
   readonly operations: readonly Operation[];

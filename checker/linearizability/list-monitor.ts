@@ -7,10 +7,10 @@
  * order exists exactly if no operation ended before another one with a lower rank began.
  */
 
+import { isArray } from "../base/json.js";
 import { canonical, Interner } from "../history/canonical.js";
 import { endOf, type Operation } from "../history/operation.js";
 import { isInOrder, type Ranked } from "./elements.js";
-import { isArray } from "../base/json.js";
 import type { MonitorAnswer } from "./monitor-answer.js";
 
 /** The rank of the append whose element has this index in the list. */

@@ -8,26 +8,26 @@
 
 import { countWhile } from "../base/lists.js";
 import type { RemainingSteps } from "../base/minimize.js";
+import { shownOperation } from "../counterexample/counterexample.js";
+import { findLongestOrder } from "../counterexample/longest-order.js";
+import { explainObject } from "../counterexample/object-counterexample.js";
+import { shrinkObjectHistory } from "../counterexample/object-shrink.js";
+import { findLatestSources, shrinkText } from "../counterexample/text-shrink.js";
 import { endOf, type History, type Operation } from "../history/operation.js";
 import { isText } from "../model/kv.js";
 import { builtInName, type Model } from "../model/model.js";
+import { openWithKey } from "../sentence.js";
 import { ModelAutomaton } from "./automaton.js";
-import { shownOperation } from "../counterexample/counterexample.js";
 import type { Counterexample } from "./details.js";
-import { KvPruner } from "./pruner.js";
 import { KeyCheck } from "./key-check.js";
 import { TextAutomaton } from "./kv-automaton.js";
+import { findKvContradiction, type KvContradiction } from "./kv-contradiction.js";
 import type { SearchInput } from "./levels.js";
 import { type Monitor, monitorOf } from "./monitor.js";
-import { type KvContradiction, findKvContradiction } from "./kv-contradiction.js";
-import { shrinkObjectHistory } from "../counterexample/object-shrink.js";
-import { explainObject } from "../counterexample/object-counterexample.js";
-import { findLongestOrder } from "../counterexample/longest-order.js";
-import { findLatestSources, shrinkText } from "../counterexample/text-shrink.js";
-import { checkText } from "./text-monitor.js";
 import { Portfolio } from "./portfolio.js";
+import { KvPruner } from "./pruner.js";
 import { dropBeginning } from "./stretch.js";
-import { openWithKey } from "../sentence.js";
+import { checkText } from "./text-monitor.js";
 
 /**
  * Another way to decide the same question. A call takes about as long as `steps` steps of the

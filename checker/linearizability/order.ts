@@ -8,7 +8,7 @@
  * per operation.
  */
 
-import { NONE, INIT, markRelevant, type RegisterNumbers } from "./register-history.js";
+import { INIT, markRelevant, NONE, type RegisterNumbers } from "./register-history.js";
 
 /** The attempt gives up after this many looks at an operation, per operation of the history. */
 const LOOKS_PER_OPERATION = 30;

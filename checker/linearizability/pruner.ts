@@ -9,9 +9,9 @@
  * next get that all but one are wrong.
  */
 
+import { addTo, countBelow } from "../base/lists.js";
 import { endOf, type Operation } from "../history/operation.js";
 import { isGet, isPut, textOf } from "../model/kv.js";
-import { addTo, countBelow } from "../base/lists.js";
 
 /**
  * Says whether the search should continue from a state. "false" is a proof that it leads nowhere.

@@ -3,8 +3,8 @@
  * delete that found none. A refusal says something about the register's value, as a read does.
  */
 
-import { formatShort, shownOperation } from "../counterexample/counterexample.js";
 import { addTo } from "../base/lists.js";
+import { formatShort, shownOperation } from "../counterexample/counterexample.js";
 import {
   clientOf,
   copyOperation,
@@ -17,11 +17,11 @@ import { isMismatchError } from "../history/outcome.js";
 import { FALSE } from "../history/values.js";
 import type { Model } from "../model/model.js";
 import { valueRead } from "../model/register.js";
+import { openWithKey } from "../sentence.js";
 import type { Counterexample } from "./details.js";
 import type { KeyCheck } from "./key-check.js";
 import { ObjectKey } from "./object-key.js";
 import type { RegisterHistory } from "./register-history.js";
-import { openWithKey } from "../sentence.js";
 
 /**
  * The refusals of each key, as successful operations with the result false. An error counts only in

@@ -6,11 +6,11 @@
  * order of invocation. Failed operations and reads with an unknown outcome are left out.
  */
 
-import type { Json } from "../history/event.js";
+import { addTo } from "../base/lists.js";
 import { accessesByKey, INITIAL_ID, type KeyAccesses, NONE } from "../history/accesses.js";
+import type { Json } from "../history/event.js";
 import type { Operation } from "../history/operation.js";
 import type { OperationColumns } from "../history/operation-columns.js";
-import { addTo } from "../base/lists.js";
 
 export { NONE };
 /** The number of the initial value. */

@@ -4,15 +4,15 @@
  */
 
 import type { RemainingSteps } from "../base/minimize.js";
+import { explainRegister } from "../counterexample/explain.js";
+import { Shrinker } from "../counterexample/shrink.js";
 import { RegisterAutomaton } from "./automaton.js";
 import type { Counterexample } from "./details.js";
 import { checkDistinct } from "./distinct.js";
-import { explainRegister } from "../counterexample/explain.js";
 import { KeyCheck } from "./key-check.js";
-import { NONE, type RegisterHistory, markRelevant } from "./register-history.js";
 import type { SearchInput } from "./levels.js";
 import { findsOrder } from "./order.js";
-import { Shrinker } from "../counterexample/shrink.js";
+import { markRelevant, NONE, type RegisterHistory } from "./register-history.js";
 import { findImpossibleAfterReads, Sources } from "./sources.js";
 
 export class RegisterKey extends KeyCheck {

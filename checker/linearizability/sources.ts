@@ -9,8 +9,8 @@
  * write or cas that writes it. A *candidate* is a setter that a given operation may have read from.
  */
 
-import { INIT, NONE, type RegisterNumbers } from "./register-history.js";
 import { countBelow, countWhile } from "../base/lists.js";
+import { INIT, NONE, type RegisterNumbers } from "./register-history.js";
 
 export class Sources {
   readonly #history: RegisterNumbers;

@@ -3,14 +3,14 @@
  * (Herlihy and Wing, 1990, theorem 1): a history is linearizable exactly if every part is.
  */
 
+import { addTo } from "../base/lists.js";
 import type { Json } from "../history/event.js";
 import { copyOperation, type History, type Operation } from "../history/operation.js";
 import { columnsOf } from "../history/operation-columns.js";
+import { suggestModel } from "../history/suggest-model.js";
 import { isRefused } from "../model/answer.js";
 import { builtInName, declares, type Model } from "../model/model.js";
-import { createModel, type ModelName, MODEL_NAMES } from "../model/models.js";
-import { suggestModel } from "../history/suggest-model.js";
-import { addTo } from "../base/lists.js";
+import { createModel, MODEL_NAMES, type ModelName } from "../model/models.js";
 
 export interface ModelChoice {
   /**

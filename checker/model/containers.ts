@@ -8,7 +8,7 @@
 
 import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
-import { type Operation, copyOperation } from "../history/operation.js";
+import { copyOperation, type Operation } from "../history/operation.js";
 import { matchesResult, operationIdentity } from "./answer.js";
 import { INCONSISTENT, type Model } from "./model.js";
 import { MODEL_OPERATIONS } from "./signatures.js";

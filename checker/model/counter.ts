@@ -7,13 +7,13 @@
  * new or the old count.
  */
 
+import { addIntegers, type ExactNumber, isExactNumber } from "../base/numbers.js";
 import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import { endOf, type Operation } from "../history/operation.js";
 import { parseInteger } from "./answer.js";
 import { INCONSISTENT, type Model } from "./model.js";
 import { MODEL_OPERATIONS } from "./signatures.js";
-import { addIntegers, type ExactNumber, isExactNumber } from "../base/numbers.js";
 
 /** The conventions for the number that an update returns, as bits. */
 const ARGUMENT = 1;

@@ -19,8 +19,8 @@ import { copyOperation, endOf, type Operation } from "../history/operation.js";
 import { isRefused, isSameValue, operationIdentity } from "./answer.js";
 import { INCONSISTENT, type Model, type OperationEffect } from "./model.js";
 import { findPredicateProblem } from "./predicate.js";
-import { isScan, partitionByScans } from "./scan.js";
 import { casPair } from "./register.js";
+import { isScan, partitionByScans } from "./scan.js";
 import { MODEL_OPERATIONS } from "./signatures.js";
 
 export const isGet = ({ f }: Operation): boolean => f === "get" || f === "read";

@@ -3,12 +3,12 @@
  * Initially empty.
  */
 
+import { isArray } from "../base/json.js";
 import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import { INCONSISTENT, type Model } from "./model.js";
-import { MODEL_OPERATIONS } from "./signatures.js";
-import { isArray } from "../base/json.js";
 import { BY_ELEMENT } from "./set.js";
+import { MODEL_OPERATIONS } from "./signatures.js";
 
 export const listModel: Model<readonly Json[]> = {
   name: "list",

@@ -5,8 +5,8 @@ import { maxPriorityQueueModel, priorityQueueModel, queueModel, stackModel } fro
 import { createCounter } from "./counter.js";
 import { createKv } from "./kv.js";
 import { listModel } from "./list.js";
-import { lockModel, createSemaphore } from "./lock.js";
-import { markBuiltIn, type Model } from "./model.js";
+import { createSemaphore, lockModel } from "./lock.js";
+import { type Model, markBuiltIn } from "./model.js";
 import { createMultiRegister } from "./multi-register.js";
 import { createCasRegister, createRegister } from "./register.js";
 import { setModel } from "./set.js";

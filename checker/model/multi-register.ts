@@ -4,15 +4,15 @@
  * values read.
  */
 
+import { isArray } from "../base/json.js";
+import { memoize } from "../base/memoize.js";
 import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
-import { type Operation, copyOperation } from "../history/operation.js";
+import { copyOperation, type Operation } from "../history/operation.js";
 import { describeOtherSteps, repeatsSteps } from "../history/transaction-columns.js";
 import { isSameValue, operationIdentity } from "./answer.js";
 import { INCONSISTENT, type Model, type RegisterStep } from "./model.js";
 import { isPredicateStep, isReadStep, isWriteStep, MODEL_OPERATIONS } from "./signatures.js";
-import { isArray } from "../base/json.js";
-import { memoize } from "../base/memoize.js";
 
 /** Values by key. A missing key holds null. */
 type State = { readonly [key: string]: Json };

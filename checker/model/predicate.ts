@@ -9,8 +9,8 @@
 
 import { isArray, isCount, isObject, type Json } from "../base/json.js";
 import { countWhile } from "../base/lists.js";
-import { canonical } from "../history/canonical.js";
 import { isExactInteger, isExactNumber, isLongNumber } from "../base/numbers.js";
+import { canonical } from "../history/canonical.js";
 
 /** Whether a read selects a row. A key that holds null has no row. */
 export interface Predicate {

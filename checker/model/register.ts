@@ -7,13 +7,13 @@
  * gave such an answer.
  */
 
+import { isArray } from "../base/json.js";
 import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import type { Operation } from "../history/operation.js";
 import { isRefused, isSameValue } from "./answer.js";
-import { type OperationEffect, INCONSISTENT, markBuiltIn, type Model } from "./model.js";
+import { INCONSISTENT, type Model, markBuiltIn, type OperationEffect } from "./model.js";
 import { MODEL_OPERATIONS } from "./signatures.js";
-import { isArray } from "../base/json.js";
 
 /** The argument [from, to] of a cas; null if it is not a pair. */
 export const casPair = (op: Pick<Operation, "value">): readonly [Json, Json] | null => {

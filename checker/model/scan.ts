@@ -10,13 +10,13 @@ import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import { copyOperation, endOf, type Operation } from "../history/operation.js";
 import { isSameValue, operationIdentity } from "./answer.js";
-import { INCONSISTENT, markBuiltIn, type Model, type RegisterStep } from "./model.js";
+import { INCONSISTENT, type Model, markBuiltIn, type RegisterStep } from "./model.js";
 import {
   findImpossibleRows,
   indexRows,
+  type Predicate,
   parsePredicate,
   parseRows,
-  type Predicate,
   type Row,
 } from "./predicate.js";
 import { answerOf, MODEL_OPERATIONS, signatureOf } from "./signatures.js";

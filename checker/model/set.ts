@@ -6,13 +6,13 @@
  * The order of a read does not matter, but a read that lists an element twice is illegal.
  */
 
+import { isArray } from "../base/json.js";
 import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import { copyOperation } from "../history/operation.js";
 import { operationIdentity } from "./answer.js";
 import { INCONSISTENT, type Model } from "./model.js";
 import { MODEL_OPERATIONS } from "./signatures.js";
-import { isArray } from "../base/json.js";
 
 /** A counterexample of a set or a list can leave out everything that concerns one element. */
 export const BY_ELEMENT: Pick<Model<unknown>, "elements" | "restrict"> = {

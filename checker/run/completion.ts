@@ -13,21 +13,21 @@ import { isMismatchError } from "../history/outcome.js";
 import type { CheckResult } from "../verdict.js";
 import { blameMachine } from "./machine.js";
 import {
-  markLoad,
-  type RunRecord,
-  type Remark,
   type FailedService,
+  markLoad,
+  type Remark,
+  type RunRecord,
   readRunRecord,
 } from "./run-record.js";
-import { describeFailure, listSilentNodes, listServiceKinds } from "./services.js";
+import { describeFailure, listServiceKinds, listSilentNodes } from "./services.js";
 import type { Reached } from "./situation-count.js";
 import { countSituations, describeMissed, listMissed } from "./situations.js";
 import {
   effectsOf,
   effectsOfRow,
-  summarizeFaults,
   FEW_SUCCESSES,
   SUCCESS_SHARE_MIN,
+  summarizeFaults,
 } from "./tested.js";
 
 /**

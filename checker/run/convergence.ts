@@ -8,26 +8,26 @@
  */
 
 import { sumBy } from "es-toolkit";
+import { addTo } from "../base/lists.js";
+import { formatCount, formatDuration, formatList } from "../base/text.js";
+import { findDetails } from "../checks.js";
 import { formatValue } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import { cutHistory, eventsOf, type History, type Operation } from "../history/operation.js";
-import { toValidity, type CheckResult } from "../verdict.js";
+import { type CheckResult, toValidity } from "../verdict.js";
 import type { ComparisonResult, ConvergenceDetails, Disagreement } from "./convergence-details.js";
-import { type Dump, type DumpRounds, collectDumpRounds } from "./rounds.js";
-import {
-  type LostWriteOperation,
-  findLostWrites,
-  type PhantomValue,
-  findPhantomValues,
-  collectWrittenValues,
-  countKeptWrites,
-} from "./written.js";
-import { formatCount, formatList, formatDuration } from "../base/text.js";
-import { addTo } from "../base/lists.js";
 import { nameFaults } from "./fault-names.js";
 import { blameMachine } from "./machine.js";
-import { readRunRecord, type RecordedWait, type ReplicaWait } from "./run-record.js";
-import { findDetails } from "../checks.js";
+import { collectDumpRounds, type Dump, type DumpRounds } from "./rounds.js";
+import { type RecordedWait, type ReplicaWait, readRunRecord } from "./run-record.js";
+import {
+  collectWrittenValues,
+  countKeptWrites,
+  findLostWrites,
+  findPhantomValues,
+  type LostWriteOperation,
+  type PhantomValue,
+} from "./written.js";
 
 /** A history of kvtest records how the run waited for the replicas, so it needs only `isWeak`. */
 export interface ConvergenceOptions {

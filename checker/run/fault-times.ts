@@ -1,7 +1,7 @@
 /** Intervals in which faults were active, in recorded time or in event indexes. */
 
-import type { FaultEvent } from "../history/event.js";
 import { countWhile } from "../base/lists.js";
+import type { FaultEvent } from "../history/event.js";
 
 /** Times in ns since the start of the run, or event indexes. Both ends are included. */
 export interface Interval {

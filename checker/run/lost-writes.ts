@@ -1,7 +1,7 @@
 /** Determines the number of lost writes of a run, from whichever checker can measure it. */
 
 import { formatCount } from "../base/text.js";
-import type { LostWrites, CheckResult, Row } from "../verdict.js";
+import type { CheckResult, LostWrites, Row } from "../verdict.js";
 
 /**
  * Takes the count from a single checker. The checker of the workload is preferred, because it knows

@@ -15,13 +15,13 @@ import { findAnsweringNode, type History, type Operation } from "../history/oper
 import { columnsOf } from "../history/operation-columns.js";
 import {
   fieldsOf,
-  lastKeys,
   type LastKeys,
-  outageStart,
-  readProbedKeys,
+  lastKeys,
   type OutageStart,
+  outageStart,
   type ProbedKeys,
   type RunRecord,
+  readProbedKeys,
 } from "./run-record.js";
 import { listKinds } from "./services.js";
 import { effectsOf } from "./tested.js";

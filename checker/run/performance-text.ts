@@ -9,8 +9,8 @@ import {
   type LatencyValue,
   OPERATION_KINDS,
   type PerformanceDetails,
-  type TrialFigures,
   type Service,
+  type TrialFigures,
 } from "./performance-details.js";
 import { WALK } from "./run-record.js";
 

@@ -15,6 +15,7 @@ import { faultIntervals, mergeIntervals } from "./fault-times.js";
 import { findGaps, type Gap, groupRows, intersectRanges, lengthOf } from "./gaps.js";
 import { measureLatency, measureWindows, UNMEASURED } from "./latency.js";
 import { measureLateness, TICK_MS } from "./machine.js";
+import { hasFailedOver, listOutages } from "./outages.js";
 import type {
   FaultFigures,
   FaultImpact,
@@ -29,11 +30,10 @@ import type {
   TrialFigures,
 } from "./performance-details.js";
 import { describePerformance } from "./performance-text.js";
-import { listTrials, readRunRecord, type RecordedTrial } from "./run-record.js";
+import { listTrials, type RecordedTrial, readRunRecord } from "./run-record.js";
 import { classifyOperations, type Samples, TIMEOUT_MIN_MS } from "./samples.js";
 import { errorName } from "./services.js";
 import { listSlowServices } from "./slow-services.js";
-import { hasFailedOver, listOutages } from "./outages.js";
 import { findWaits, joinWaits, splitAtQuiet, type Unavailable, type Wait } from "./waits.js";
 
 /** The number of windows over which latency is reported: enough for a curve across a page. */

@@ -3,12 +3,12 @@
  * *round* has at most one dump of each replica.
  */
 
+import { isArray, isObject } from "../base/json.js";
 import { canonical } from "../history/canonical.js";
 import type { FaultEvent, Json } from "../history/event.js";
 import type { History, Operation } from "../history/operation.js";
 import { columnsOf, FAIL, NEVER } from "../history/operation-columns.js";
-import { isArray, isObject } from "../base/json.js";
-import { listTrials, readRunRecord, type RecordedWait } from "./run-record.js";
+import { listTrials, type RecordedWait, readRunRecord } from "./run-record.js";
 import { effectsOfRow } from "./tested.js";
 
 /** The values that one replica held for one key: never empty, sorted, distinct. */

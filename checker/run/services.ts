@@ -4,8 +4,8 @@
  */
 
 import { isArray } from "../base/json.js";
-import { FAIL, INFO, type OperationColumns } from "../history/operation-columns.js";
 import type { Operation } from "../history/operation.js";
+import { FAIL, INFO, type OperationColumns } from "../history/operation-columns.js";
 import { NULL } from "../history/values.js";
 import type { Baseline, FailedService, Service } from "./run-record.js";
 

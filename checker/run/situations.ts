@@ -8,23 +8,23 @@
  */
 
 import { sumBy } from "es-toolkit";
-import type { Reached, SituationCount } from "./situation-count.js";
 import { addTo } from "../base/lists.js";
 import { majorityOf } from "../base/quorum.js";
-import { formatCount, formatNumber, formatList } from "../base/text.js";
+import { formatCount, formatList, formatNumber } from "../base/text.js";
 import type { History } from "../history/operation.js";
 import {
-  observeOutages,
+  findFailoverMs,
+  findTakeover,
+  hasFailedOver,
   isAt,
-  type Request,
+  isPartlyServed,
   type ObservedOutage,
   type ObservedRun,
-  findFailoverMs,
-  hasFailedOver,
-  findTakeover,
-  isPartlyServed,
+  observeOutages,
+  type Request,
 } from "./outages.js";
-import { readRunRecord, ifKnown, mayFailOver } from "./run-record.js";
+import { ifKnown, mayFailOver, readRunRecord } from "./run-record.js";
+import type { Reached, SituationCount } from "./situation-count.js";
 
 /** Leases and timers of several seconds expire within this time. */
 export const LONG_MS = 10_000;

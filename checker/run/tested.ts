@@ -4,6 +4,8 @@
  */
 
 import type { Json } from "../base/json.js";
+import { addTo, countEach } from "../base/lists.js";
+import { formatCount, formatList, formatNumber } from "../base/text.js";
 import type { History } from "../history/operation.js";
 import {
   columnsOf,
@@ -15,14 +17,12 @@ import {
 import { WRITE } from "../history/transaction-columns.js";
 import { NULL, OK_WORD } from "../history/values.js";
 import { declares, type Model } from "../model/model.js";
-import { isReadStep, type Signature, signatureOf, answerOf } from "../model/signatures.js";
-import { nameFaults } from "./fault-names.js";
-import { overlapsAny, faultIntervals, mergeIntervals, type Interval } from "./fault-times.js";
+import { answerOf, isReadStep, type Signature, signatureOf } from "../model/signatures.js";
 import type { CheckResult } from "../verdict.js";
 import { parseMicroOps } from "../workload/written-once.js";
-import { formatCount, formatList, formatNumber } from "../base/text.js";
-import { countEach, addTo } from "../base/lists.js";
-import { type RunStarted, fieldsOf, textOf } from "./run-record.js";
+import { nameFaults } from "./fault-names.js";
+import { faultIntervals, type Interval, mergeIntervals, overlapsAny } from "./fault-times.js";
+import { fieldsOf, type RunStarted, textOf } from "./run-record.js";
 import { listKinds, wasRejected } from "./services.js";
 
 /** What a run of kvtest had planned. */

@@ -21,7 +21,7 @@ import {
   type Outage,
 } from "./outages.js";
 import type { OperationKind, TimeRange } from "./performance-details.js";
-import { readRunRecord, type RecordedTrial } from "./run-record.js";
+import { type RecordedTrial, readRunRecord } from "./run-record.js";
 import { classifyOperations } from "./samples.js";
 
 /** The time from the first request that was not served until the end of the last one. */

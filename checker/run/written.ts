@@ -6,9 +6,9 @@ import { canonical } from "../history/canonical.js";
 import type { History, Operation } from "../history/operation.js";
 import { endOf } from "../history/operation.js";
 import { type Register, registersOf } from "../history/registers.js";
+import { valueWritten } from "../model/register.js";
 import type { LostWrite, Phantom } from "./convergence-details.js";
 import type { Dump } from "./rounds.js";
-import { valueWritten } from "../model/register.js";
 
 /** Values are identified by their canonical text. This is that of the initial value. */
 const INITIAL = "null";

@@ -14,9 +14,9 @@
  * Cost: O((reads + writes) log writes).
  */
 
+import { countBelow } from "../base/lists.js";
 import { memoize } from "../base/memoize.js";
 import { INITIAL_ID, type Register } from "../history/registers.js";
-import { countBelow } from "../base/lists.js";
 
 /** In `overwriter`: no write proves the read stale. */
 export const FRESH = -1;

@@ -1,12 +1,12 @@
 /** Checks regular and safe registers, one read at a time. */
 
+import { countBelow } from "../base/lists.js";
 import { formatValue } from "../history/canonical.js";
 import { clientOf, endOf, eventsOf, type History, type Operation } from "../history/operation.js";
+import { type Register, registersOf } from "../history/registers.js";
 import { valueRead } from "../model/register.js";
 import { type CheckResult, toValidity } from "../verdict.js";
 import { computeBounds, FRESH, NOBODY, UNWRITTEN } from "./per-read.js";
-import { type Register, registersOf } from "../history/registers.js";
-import { countBelow } from "../base/lists.js";
 
 export type WeakRegister = "regular" | "safe";
 

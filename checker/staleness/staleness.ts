@@ -1,5 +1,13 @@
 /** Finds stale reads: reads that missed a write which had been acknowledged before they began. */
 
+import { countBelow } from "../base/lists.js";
+import {
+  capital,
+  formatCount,
+  formatDuration,
+  formatNumber,
+  formatPercent as formatShare,
+} from "../base/text.js";
 import { formatValue } from "../history/canonical.js";
 import {
   clientOf,
@@ -10,22 +18,14 @@ import {
   type Operation,
 } from "../history/operation.js";
 import { columnsOf } from "../history/operation-columns.js";
-import { quantile, sortNumbers } from "../quantile.js";
-import { valueRead, valueWritten } from "../model/register.js";
-import { type CheckResult, toValidity, type Row } from "../verdict.js";
-import type { StaleRead, StalenessDetails } from "./details.js";
-import { computeReadBounds, FRESH, NOBODY, type ReadBounds, UNWRITTEN } from "./per-read.js";
 import { type Register, registersOf } from "../history/registers.js";
+import { valueRead, valueWritten } from "../model/register.js";
+import { quantile, sortNumbers } from "../quantile.js";
+import { listTrials, markLoad } from "../run/run-record.js";
+import { type CheckResult, type Row, toValidity } from "../verdict.js";
+import type { StalenessDetails, StaleRead } from "./details.js";
+import { computeReadBounds, FRESH, NOBODY, type ReadBounds, UNWRITTEN } from "./per-read.js";
 import { wilsonInterval } from "./wilson.js";
-import {
-  capital,
-  formatCount,
-  formatDuration,
-  formatNumber,
-  formatPercent as formatShare,
-} from "../base/text.js";
-import { markLoad, listTrials } from "../run/run-record.js";
-import { countBelow } from "../base/lists.js";
 
 /** Maximum number of stale reads in the details. */
 const WORST_MAX = 1000;

@@ -4,19 +4,19 @@
  */
 
 import { sumBy } from "es-toolkit";
+import { addIntegers, type ExactNumber, isExactInteger, isExactNumber } from "../base/numbers.js";
+import { formatCount } from "../base/text.js";
 import type { Json } from "../history/event.js";
 import { clientOf, type History, type Operation } from "../history/operation.js";
 import type { CheckResult } from "../verdict.js";
 import {
+  collectWitness,
   type Finding,
   type FindingDetails,
+  listInvocations,
   summarizeFindings,
   unknownVerdict,
-  collectWitness,
-  listInvocations,
 } from "./evidence.js";
-import { formatCount } from "../base/text.js";
-import { addIntegers, type ExactNumber, isExactInteger, isExactNumber } from "../base/numbers.js";
 
 export interface BankOptions {
   readonly accounts: readonly string[];

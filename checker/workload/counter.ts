@@ -6,21 +6,21 @@
  * Jepsen's counter checker, without failed additions and extended to both signs.
  */
 
-import { RETRY_HINT } from "../sentence.js";
+import { countBelow } from "../base/lists.js";
+import { formatCount } from "../base/text.js";
 import type { Json } from "../history/event.js";
 import { clientOf, endOf, type History, type Operation } from "../history/operation.js";
+import { RETRY_HINT } from "../sentence.js";
 import type { CheckResult } from "../verdict.js";
 import {
-  countOutcomes,
-  unsupportedHistory,
-  SAMPLES_MAX,
-  unknownVerdict,
   collectWitness,
+  countOutcomes,
   listInvocations,
   locateLongProof,
+  SAMPLES_MAX,
+  unknownVerdict,
+  unsupportedHistory,
 } from "./evidence.js";
-import { formatCount } from "../base/text.js";
-import { countBelow } from "../base/lists.js";
 
 /** A read, with the lowest and the highest value that it may return. */
 interface CounterRead {

@@ -1,19 +1,19 @@
 /** Detects the workload of a history from its operations. */
 
+import { isArray, isObject } from "../base/json.js";
+import { isExactNumber } from "../base/numbers.js";
+import type { IsolationOptions } from "../check-isolation.js";
 import type { Json } from "../history/event.js";
 import type { History, Operation } from "../history/operation.js";
 import { columnsOf } from "../history/operation-columns.js";
-import { transactionsOf } from "../history/transactions.js";
-import { hasGrowingRows } from "./growing-rows.js";
-import type { SetFullOptions } from "./set-full.js";
-import { type BankOptions, sumBalances } from "./bank.js";
-import type { TotalQueueOptions } from "./total-queue.js";
-import type { CheckableWorkload } from "./workload.js";
-import type { IsolationOptions } from "../check-isolation.js";
 import type { ReadHistory } from "../history/reader.js";
 import { suggestModel } from "../history/suggest-model.js";
-import { isArray, isObject } from "../base/json.js";
-import { isExactNumber } from "../base/numbers.js";
+import { transactionsOf } from "../history/transactions.js";
+import { type BankOptions, sumBalances } from "./bank.js";
+import { hasGrowingRows } from "./growing-rows.js";
+import type { SetFullOptions } from "./set-full.js";
+import type { TotalQueueOptions } from "./total-queue.js";
+import type { CheckableWorkload } from "./workload.js";
 
 /** A workload and the options of its checker, as far as the user has given them. */
 export interface WorkloadChoice

@@ -1,5 +1,6 @@
 /** Checks that every echo returns what was sent. */
 
+import { formatCount } from "../base/text.js";
 import { canonical } from "../history/canonical.js";
 import type { History } from "../history/operation.js";
 import type { CheckResult } from "../verdict.js";
@@ -9,7 +10,6 @@ import {
   summarizeFindings,
   unknownVerdict,
 } from "./evidence.js";
-import { formatCount } from "../base/text.js";
 
 /**
  * The result of each ok `echo` must equal its value. Sound and complete; operations without a reply

@@ -1,12 +1,12 @@
 /** Numbers the elements of sets and queues, and collects the operations that add them. */
 
-import { completionOf, formatSample, SAMPLES_MAX } from "./evidence.js";
-import { Interner } from "../history/canonical.js";
-import type { Json } from "../history/event.js";
-import type { History, Operation } from "../history/operation.js";
 import { isArray } from "../base/json.js";
 import { countEach } from "../base/lists.js";
 import { formatCount } from "../base/text.js";
+import { Interner } from "../history/canonical.js";
+import type { Json } from "../history/event.js";
+import type { History, Operation } from "../history/operation.js";
+import { completionOf, formatSample, SAMPLES_MAX } from "./evidence.js";
 
 /** An element with all operations that add it. */
 export interface Element {

@@ -4,21 +4,21 @@
  */
 
 import { sumBy } from "es-toolkit";
+import { formatCount } from "../base/text.js";
 import type { Json } from "../history/event.js";
 import { clientOf, type History, type Operation } from "../history/operation.js";
 import type { CheckResult } from "../verdict.js";
+import { findExcessiveAddition, prefixSums } from "./counter.js";
+import { findFinalReads } from "./eventual-set.js";
 import {
+  collectWitness,
   completionOf,
   countOutcomes,
-  collectWitness,
+  locateLongProof,
   SAMPLES_MAX,
   unknownVerdict,
   unsupportedHistory,
-  locateLongProof,
 } from "./evidence.js";
-import { prefixSums, findExcessiveAddition } from "./counter.js";
-import { findFinalReads } from "./eventual-set.js";
-import { formatCount } from "../base/text.js";
 
 export interface EventualCounterDetails {
   readonly adds: { readonly ok: number; readonly info: number; readonly fail: number };

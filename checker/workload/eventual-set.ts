@@ -3,22 +3,22 @@
  * behind.
  */
 
+import { formatCount } from "../base/text.js";
 import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import { clientOf, type History, type Operation } from "../history/operation.js";
 import { columnsOf } from "../history/operation-columns.js";
+import { membersOf } from "../model/set.js";
 import { isCutShort } from "../run/run-record.js";
 import type { CheckResult } from "../verdict.js";
 import {
   collectWitness,
   formatSample,
+  locateLongProof,
   SAMPLES_MAX,
   unknownVerdict,
-  locateLongProof,
 } from "./evidence.js";
 import { checkSetFull, type SetFullDetails } from "./set-full.js";
-import { formatCount } from "../base/text.js";
-import { membersOf } from "../model/set.js";
 
 export interface EventualSetDetails extends SetFullDetails {
   /** For each node, the number of elements that its final read misses. */

@@ -2,10 +2,10 @@
 
 import { countEach } from "../base/lists.js";
 import { formatNumber } from "../base/text.js";
+import type { CheckerName } from "../checker-names.js";
 import { eventsOf, type Operation } from "../history/operation.js";
 import { locateProof, type ProofExtent } from "../history/proof-extent.js";
 import type { CheckResult } from "../verdict.js";
-import type { CheckerName } from "../checker-names.js";
 
 /** Maximum number of samples per kind; the rest is only counted. */
 export const SAMPLES_MAX = 10;

@@ -7,7 +7,7 @@ import { copyOperation, type History, type Operation } from "../history/operatio
 import { withOperations } from "../history/operation-columns.js";
 import type { CheckResult } from "../verdict.js";
 import { reportFindings, unknownVerdict, unsupportedHistory } from "./evidence.js";
-import { findSecondHolders, findLostLeases } from "./lock.js";
+import { findLostLeases, findSecondHolders } from "./lock.js";
 import { checkTotalQueue, type TotalQueueDetails } from "./total-queue.js";
 
 const CHECKER = "jobs";

@@ -4,27 +4,27 @@
  */
 
 import { sumBy } from "es-toolkit";
-import { RETRY_HINT } from "../sentence.js";
+import { isArray } from "../base/json.js";
+import { countBelow } from "../base/lists.js";
+import { formatCount } from "../base/text.js";
 import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import { clientOf, type History, type Operation } from "../history/operation.js";
 import { columnsOf, withChanges } from "../history/operation-columns.js";
+import { RETRY_HINT } from "../sentence.js";
 import type { CheckResult } from "../verdict.js";
 import {
+  collectWitness,
   completionOf,
   countOutcomes,
-  collectWitness,
   type Finding,
   type FindingDetails,
   formatCounts,
+  locateLongProof,
   summarizeFindings,
   unknownVerdict,
   unsupportedHistory,
-  locateLongProof,
 } from "./evidence.js";
-import { formatCount } from "../base/text.js";
-import { isArray } from "../base/json.js";
-import { countBelow } from "../base/lists.js";
 
 type KafkaErrorKind =
   | "phantom"

@@ -9,9 +9,10 @@
 
 import { isObject } from "../base/json.js";
 import { addTo, countWhile } from "../base/lists.js";
+import { type Extent, findOverlaps } from "../base/overlaps.js";
 import { formatCount } from "../base/text.js";
 import { canonical } from "../history/canonical.js";
-import { clientOf, type History, type Operation, endOf } from "../history/operation.js";
+import { clientOf, endOf, type History, type Operation } from "../history/operation.js";
 import { isMismatchError, isRefusal } from "../history/outcome.js";
 import { faultIntervals, mergeIntervals, overlapsAny } from "../run/fault-times.js";
 import type { CheckResult } from "../verdict.js";
@@ -23,7 +24,6 @@ import {
   unsupportedHistory,
   WRONGLY_REFUSED,
 } from "./evidence.js";
-import { type Extent, findOverlaps } from "../base/overlaps.js";
 
 const CHECKER = "lock";
 

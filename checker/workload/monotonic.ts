@@ -4,24 +4,24 @@
  * key.
  */
 
+import { isObject } from "../base/json.js";
+import { addTo } from "../base/lists.js";
+import { formatCount } from "../base/text.js";
+import { EdgeList, topological } from "../graph/digraph.js";
+import { shortCycle } from "../graph/short-cycle.js";
 import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import { clientOf, type History, type Operation } from "../history/operation.js";
-import { EdgeList, topological } from "../graph/digraph.js";
-import { shortCycle } from "../graph/short-cycle.js";
 import { addGivenOrder } from "../isolation/given-order.js";
 import type { CheckResult } from "../verdict.js";
 import {
-  completionOf,
-  unsupportedHistory,
-  unknownVerdict,
   collectWitness,
+  completionOf,
   locateLongProof,
+  unknownVerdict,
+  unsupportedHistory,
 } from "./evidence.js";
 import { type MicroOp, parseMicroOps } from "./written-once.js";
-import { formatCount } from "../base/text.js";
-import { isObject } from "../base/json.js";
-import { addTo } from "../base/lists.js";
 
 export interface MonotonicOptions {
   /** Whether the order must also respect real time. Default: true. */

@@ -3,11 +3,11 @@
  * queue is empty.
  */
 
-import { completionOf, countOutcomes } from "./evidence.js";
+import { isArray } from "../base/json.js";
 import type { Json } from "../history/event.js";
 import type { History, Operation } from "../history/operation.js";
-import { type Element, collectElements } from "./elements.js";
-import { isArray } from "../base/json.js";
+import { collectElements, type Element } from "./elements.js";
+import { completionOf, countOutcomes } from "./evidence.js";
 
 /** An element returned by a dequeue or drain. */
 export interface Removal {

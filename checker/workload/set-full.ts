@@ -3,29 +3,29 @@
  * phantom.
  */
 
-import { RETRY_HINT } from "../sentence.js";
+import { formatCount } from "../base/text.js";
 import type { Json } from "../history/event.js";
 import { clientOf, endOf, type History, type Operation } from "../history/operation.js";
 import { quantile, sortNumbers } from "../quantile.js";
+import { RETRY_HINT } from "../sentence.js";
 import type { CheckResult } from "../verdict.js";
 import {
+  collectElements,
   countAttemptsBefore,
   type Element,
-  collectElements,
-  type SetRead,
   parseSetReads,
+  type SetRead,
 } from "./elements.js";
 import {
-  unsupportedHistory,
-  SAMPLES_MAX,
-  formatSample,
-  unknownVerdict,
   collectWitness,
-  listInvocations,
+  formatSample,
   listAdditions,
+  listInvocations,
   locateLongProof,
+  SAMPLES_MAX,
+  unknownVerdict,
+  unsupportedHistory,
 } from "./evidence.js";
-import { formatCount } from "../base/text.js";
 
 export interface SetFullOptions {
   /**

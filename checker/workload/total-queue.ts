@@ -1,20 +1,20 @@
 /** Checks that every enqueued element is dequeued, and nothing else. The order does not matter. */
 
-import { RETRY_HINT } from "../sentence.js";
+import { formatCount, formatNumber } from "../base/text.js";
 import type { Json } from "../history/event.js";
 import { endOf, type History } from "../history/operation.js";
+import { RETRY_HINT } from "../sentence.js";
 import type { CheckResult } from "../verdict.js";
 import { countAttemptsBefore, describeElements, type Element, sampleElements } from "./elements.js";
 import {
-  unsupportedHistory,
-  unknownVerdict,
   collectWitness,
-  listInvocations,
   listAdditions,
+  listInvocations,
   locateLongProof,
+  unknownVerdict,
+  unsupportedHistory,
 } from "./evidence.js";
-import { type QueueHistory, parseQueueHistory, type Removal } from "./queue-history.js";
-import { formatCount, formatNumber } from "../base/text.js";
+import { parseQueueHistory, type QueueHistory, type Removal } from "./queue-history.js";
 
 export const DELIVERIES = ["exactly-once", "at-least-once", "at-most-once"] as const;
 

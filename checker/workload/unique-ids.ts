@@ -1,18 +1,18 @@
 /** Checks that generated ids are unique. */
 
+import { formatCount } from "../base/text.js";
 import { Interner } from "../history/canonical.js";
 import { clientOf, type History, type Operation } from "../history/operation.js";
 import type { CheckResult } from "../verdict.js";
 import {
+  collectWitness,
   type Finding,
   type FindingDetails,
-  summarizeFindings,
   formatSample,
-  unknownVerdict,
-  collectWitness,
   listInvocations,
+  summarizeFindings,
+  unknownVerdict,
 } from "./evidence.js";
-import { formatCount } from "../base/text.js";
 
 /**
  * Checks the ok results of `generate` operations. Sound and complete: `invalid` if and only if two

@@ -10,10 +10,12 @@
 import { maxBy, minBy, sumBy } from "es-toolkit";
 import { isArray, isObject } from "../base/json.js";
 import { countAtMost } from "../base/lists.js";
+import { findOverlaps } from "../base/overlaps.js";
 import { formatCount, formatPercent } from "../base/text.js";
 import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import { clientOf, endOf, type History, type Operation } from "../history/operation.js";
+import { markKey } from "../sentence.js";
 import type { CheckResult } from "../verdict.js";
 import {
   completionOf,
@@ -22,8 +24,6 @@ import {
   unknownVerdict,
   unsupportedHistory,
 } from "./evidence.js";
-import { findOverlaps } from "../base/overlaps.js";
-import { markKey } from "../sentence.js";
 
 const CHECKER = "watch";
 /**

@@ -3,10 +3,11 @@
 import { sum } from "es-toolkit";
 import { addTo } from "../base/lists.js";
 import { formatCount } from "../base/text.js";
+import { checkIsolation, type IsolationOptions } from "../check-isolation.js";
+import type { DetailsByChecker } from "../checks.js";
 import type { History, Operation } from "../history/operation.js";
 import { columnsOf, withOperations } from "../history/operation-columns.js";
-import { checkIsolation, type IsolationOptions } from "../check-isolation.js";
-import { worstValidity, type CheckResult } from "../verdict.js";
+import { type CheckResult, worstValidity } from "../verdict.js";
 import { checkBank } from "./bank.js";
 import { checkCausalReverse } from "./causal-reverse.js";
 import { checkCounter, checkPnCounter } from "./counter.js";
@@ -25,7 +26,6 @@ import { checkSetFull, type SetFullDetails } from "./set-full.js";
 import { checkTotalQueue } from "./total-queue.js";
 import { checkUniqueIds } from "./unique-ids.js";
 import { checkWatch } from "./watch.js";
-import type { DetailsByChecker } from "../checks.js";
 
 /**
  * Runs the checker of one object for each key, as Jepsen's independent tests do. The verdict is

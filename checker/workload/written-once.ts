@@ -3,9 +3,12 @@
  * fork and causal reverse.
  */
 
+import { isArray } from "../base/json.js";
+import { addTo } from "../base/lists.js";
+import { formatCount } from "../base/text.js";
+import type { CheckerName } from "../checker-names.js";
 import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
-import { addTo } from "../base/lists.js";
 import {
   clientOf,
   copyOperation,
@@ -14,18 +17,15 @@ import {
   type Operation,
 } from "../history/operation.js";
 import type { CheckResult } from "../verdict.js";
-import { isArray } from "../base/json.js";
-import { formatCount } from "../base/text.js";
 import {
   collectWitness,
-  listInvocations,
   type Finding,
   type FindingDetails,
+  listInvocations,
   summarizeFindings,
   unknownVerdict,
   unsupportedHistory,
 } from "./evidence.js";
-import type { CheckerName } from "../checker-names.js";
 
 /** The one write of a key. */
 export interface KeyWrite {

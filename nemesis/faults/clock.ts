@@ -4,18 +4,18 @@
  */
 
 import * as z from "zod";
+import { formatNumber } from "../../checker/base/text.js";
 import { type FaultDefinition, needNodeMethods } from "../fault-definition.js";
 import {
   describeTargets,
   explainMissing,
   type InjectionContext,
 } from "../inject/injection-context.js";
+import { drawNodes } from "../schedule/draw-targets.js";
 import { type Draws, numberParam, type Values, wordParam } from "../schedule/fault-params.js";
 import { parseNumber, parseTime } from "../schedule/statement-values.js";
-import { drawNodes } from "../schedule/draw-targets.js";
 import { NODES, parseNodes } from "../schedule/target-fields.js";
 import type { ClockSetting, FaultEvidence, InjectionResult, Target } from "../system.js";
-import { formatNumber } from "../../checker/base/text.js";
 
 const SKEWS = wordParam("clock.skews", ["bump", "strobe", "rate"]);
 const DISTANCE = numberParam("clock.offset", [10, 300_000], { min: 1, unit: "ms" });

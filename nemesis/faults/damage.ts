@@ -4,6 +4,7 @@
  */
 
 import * as z from "zod";
+import { errorMessage, formatNumber } from "../../checker/base/text.js";
 import {
   type DrawContext,
   explainUnsupportedValue,
@@ -20,18 +21,17 @@ import {
 } from "../inject/injection-context.js";
 import { createDraw, pickOne, shuffle } from "../schedule/draw.js";
 import { type Draws, numberParam, wordParam } from "../schedule/fault-params.js";
-import { parseNumber } from "../schedule/statement-values.js";
 import { minorityOf } from "../schedule/grudge.js";
+import { parseNumber } from "../schedule/statement-values.js";
 import { NODES, parseNodes } from "../schedule/target-fields.js";
 import type {
+  Damage,
   DamageResult,
   InjectionResult,
   NodeName,
   NodeSelector,
   Target,
-  Damage,
 } from "../system.js";
-import { errorMessage, formatNumber } from "../../checker/base/text.js";
 import { drawKilledNodes } from "./kill.js";
 
 const KINDS = wordParam("damage.kinds", ["lose-unsynced", "torn", "flip", "truncate"]);

@@ -4,18 +4,20 @@
  */
 
 import * as z from "zod";
+import { formatNumber } from "../../checker/base/text.js";
 import {
+  type DrawContext,
   explainUnsupportedValue,
   type FaultDefinition,
   formatShare,
   needNodeMethods,
-  type DrawContext,
 } from "../fault-definition.js";
 import {
   describeTargets,
   explainMissing,
   type InjectionContext,
 } from "../inject/injection-context.js";
+import { drawNodes } from "../schedule/draw-targets.js";
 import {
   type Draws,
   numberParam,
@@ -25,10 +27,8 @@ import {
   wordParam,
 } from "../schedule/fault-params.js";
 import { parseNumber, parseTime } from "../schedule/statement-values.js";
-import { drawNodes } from "../schedule/draw-targets.js";
 import { NODES, parseNodes } from "../schedule/target-fields.js";
-import type { InjectionResult, Target, DiskFailure } from "../system.js";
-import { formatNumber } from "../../checker/base/text.js";
+import type { DiskFailure, InjectionResult, Target } from "../system.js";
 
 const FAILURES = wordParam("disk.failures", ["full", "read-only", "errors", "slow"]);
 const CALLS = wordParam("disk.calls", ["write", "fsync"]);

@@ -3,8 +3,8 @@
 import { type DrawContext, type FaultDefinition, needNodeMethods } from "../fault-definition.js";
 import type { FaultLimits } from "../fault-support.js";
 import { haltNodes } from "../inject/halt-nodes.js";
-import { wordParam } from "../schedule/fault-params.js";
 import { drawNodes } from "../schedule/draw-targets.js";
+import { wordParam } from "../schedule/fault-params.js";
 import { NODES, parseNodes } from "../schedule/target-fields.js";
 import type { NodeSelector, Signal } from "../system.js";
 

@@ -1,11 +1,13 @@
 /** Slows down links or changes what they carry. The evidence are the counters of the links. */
 
 import * as z from "zod";
+import { formatNumber } from "../../checker/base/text.js";
 import { explainUnsupportedValue, type FaultDefinition, formatShare } from "../fault-definition.js";
 import type { FaultLimits } from "../fault-support.js";
 import { breakLinks, type Count } from "../inject/break-links.js";
 import { unsupported } from "../inject/injection-context.js";
 import { interpolate } from "../schedule/draw.js";
+import { drawLinks } from "../schedule/draw-targets.js";
 import {
   MILLISECONDS,
   numberParam,
@@ -14,10 +16,8 @@ import {
   wordParam,
 } from "../schedule/fault-params.js";
 import { parseNumber, parseTime } from "../schedule/statement-values.js";
-import { drawLinks } from "../schedule/draw-targets.js";
 import { LINKS, parseLinks } from "../schedule/target-fields.js";
 import { CLIENTS, DISTRIBUTIONS, type LinkName, type Network } from "../system.js";
-import { formatNumber } from "../../checker/base/text.js";
 
 interface LinkFault<F extends z.ZodRawShape>
   extends Pick<

@@ -6,6 +6,7 @@
  */
 
 import * as z from "zod";
+import { formatList } from "../../checker/base/text.js";
 import type { DrawContext, FaultDefinition, StatementOptions } from "../fault-definition.js";
 import { describeLimits } from "../fault-support.js";
 import { breakLinks } from "../inject/break-links.js";
@@ -18,7 +19,6 @@ import {
   shuffle,
 } from "../schedule/draw.js";
 import { oneOf, type Values, wordParam } from "../schedule/fault-params.js";
-import { StatementError } from "../schedule/statement-values.js";
 import {
   aimAtTraffic,
   completeGrudge,
@@ -30,17 +30,17 @@ import {
   PARTITION_PATTERNS,
   renameNodes,
 } from "../schedule/grudge.js";
+import { StatementError } from "../schedule/statement-values.js";
 import { areClients, ENDPOINT, listOf, parseLinks, parseNames } from "../schedule/target-fields.js";
 import {
   CLIENTS,
   CUT_MODES,
-  isClient,
   type InjectionResult,
+  isClient,
   type LinkCounters,
   type LinkName,
   type NodeName,
 } from "../system.js";
-import { formatList } from "../../checker/base/text.js";
 import { drawFlap, FLAP, FLAP_PARAMS, parseFlap } from "./flap.js";
 
 const GRUDGE: z.ZodType<Grudge> = z

@@ -3,6 +3,7 @@
  * before and after.
  */
 
+import { errorMessage } from "../../checker/base/text.js";
 import type { FaultDefinition } from "../fault-definition.js";
 import { type InjectionContext, unsupported } from "../inject/injection-context.js";
 import { shuffle } from "../schedule/draw.js";
@@ -10,7 +11,6 @@ import type { Values } from "../schedule/fault-params.js";
 import { NODE_LIST, parseNodes } from "../schedule/target-fields.js";
 import type { InjectionResult, NodeName, System } from "../system.js";
 import { poll } from "../timeout.js";
-import { errorMessage } from "../../checker/base/text.js";
 
 /**
  * How long to wait for the promoted node to be reported as the leader. A busy new leader may answer

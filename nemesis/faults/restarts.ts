@@ -1,6 +1,7 @@
 /** Restarts nodes repeatedly, or one after the other. The evidence is the process state. */
 
 import * as z from "zod";
+import { formatNumber } from "../../checker/base/text.js";
 import { type FaultDefinition, needNodeMethods } from "../fault-definition.js";
 import { explainUnusable, joinParts, proveStates } from "../inject/halt-nodes.js";
 import {
@@ -11,13 +12,12 @@ import {
 } from "../inject/injection-context.js";
 import { type ObservedState, waitForState } from "../inject/node-fault.js";
 import { shuffle } from "../schedule/draw.js";
+import { drawNodes } from "../schedule/draw-targets.js";
 import { MILLISECONDS, numberParam, type Values } from "../schedule/fault-params.js";
 import { parseTime } from "../schedule/statement-values.js";
-import { drawNodes } from "../schedule/draw-targets.js";
 import { NODE_LIST, NODES, parseNodes } from "../schedule/target-fields.js";
 import type { InjectionResult, Target } from "../system.js";
 import { poll } from "../timeout.js";
-import { formatNumber } from "../../checker/base/text.js";
 import { findSignalProblem, parseSignal, SIGNALS } from "./kill.js";
 
 const UP = numberParam("crash-loop.up", [50, 500], { unit: "ms" });

@@ -6,9 +6,9 @@ import {
   explainMissing,
   type InjectionContext,
 } from "../inject/injection-context.js";
+import { drawNodes } from "../schedule/draw-targets.js";
 import { numberParam, type Values } from "../schedule/fault-params.js";
 import { parseNumber } from "../schedule/statement-values.js";
-import { drawNodes } from "../schedule/draw-targets.js";
 import { NODES, parseNodes } from "../schedule/target-fields.js";
 import type { InjectionResult } from "../system.js";
 

@@ -5,10 +5,10 @@
 
 import { Repeater } from "../inject/repeat.js";
 import type { ProcessId } from "../system.js";
-import type { UndoJournal } from "./undo-journal.js";
 import { poll } from "../timeout.js";
 import { hasEnded, isStopped, readProcesses } from "./processes.js";
 import { recordStops, sendSignal } from "./signal.js";
+import type { UndoJournal } from "./undo-journal.js";
 
 /** The processes are stopped and continued once per period. */
 const PERIOD_MS = 100;

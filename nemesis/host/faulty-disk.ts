@@ -20,7 +20,7 @@ import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { execaSync } from "execa";
 import { Repeater } from "../inject/repeat.js";
-import type { ProcessId, Target, DiskFailure } from "../system.js";
+import type { DiskFailure, ProcessId, Target } from "../system.js";
 import { isAlive } from "./processes.js";
 import { describeEnd, findExecutable, quoteFailure, startDetached } from "./run-program.js";
 

@@ -24,8 +24,8 @@ import {
 } from "node:fs";
 import { basename, dirname, join, resolve } from "node:path";
 import { sumBy } from "es-toolkit";
-import type { DamageResult, Damage } from "../system.js";
-import { type UndoJournal, NO_UNDO_JOURNAL } from "./undo-journal.js";
+import type { Damage, DamageResult } from "../system.js";
+import { NO_UNDO_JOURNAL, type UndoJournal } from "./undo-journal.js";
 
 export interface DamageOptions {
   /** Lists the files that may be damaged. One of them that is not empty is chosen. */

@@ -6,21 +6,20 @@
  * read from /proc, or from ps where there is no /proc.
  */
 
-import type { NodeName } from "../system.js";
-import type { ProcessId, Target } from "../system.js";
-import { type UndoJournal, NO_UNDO_JOURNAL } from "./undo-journal.js";
+import type { NodeName, ProcessId, Target } from "../system.js";
 import { poll } from "../timeout.js";
+import { CpuThrottle } from "./cpu-throttle.js";
 import {
   addDescendants,
   hasEnded,
   isStopped,
-  listProcesses,
   listGroupProcesses,
+  listProcesses,
   type ProcessInfo,
   readProcesses,
 } from "./processes.js";
-import { CpuThrottle } from "./cpu-throttle.js";
 import { killProcesses, recordStops, sendSignal, stopProcesses } from "./signal.js";
+import { NO_UNDO_JOURNAL, type UndoJournal } from "./undo-journal.js";
 
 export type ProcessState = "running" | "stopped" | "gone";
 

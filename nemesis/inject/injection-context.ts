@@ -6,8 +6,9 @@
  * faults compose.
  */
 
-import { Repeater, type RepeatStep } from "./repeat.js";
+import { errorMessage } from "../../checker/base/text.js";
 import type { Flap } from "../faults/flap.js";
+import type { UndoJournal } from "../host/undo-journal.js";
 import type {
   FaultDetails,
   InjectionResult,
@@ -16,12 +17,11 @@ import type {
   System,
   Target,
 } from "../system.js";
-import type { UndoJournal } from "../host/undo-journal.js";
-import { type NodeFault, createNodeFault, waitForState } from "./node-fault.js";
-import { poll, withTimeout } from "../timeout.js";
-import { SharedFault } from "./shared-fault.js";
 import { REAL_TIME, type Time } from "../time.js";
-import { errorMessage } from "../../checker/base/text.js";
+import { poll, withTimeout } from "../timeout.js";
+import { createNodeFault, type NodeFault, waitForState } from "./node-fault.js";
+import { Repeater, type RepeatStep } from "./repeat.js";
+import { SharedFault } from "./shared-fault.js";
 
 export interface InjectorOptions {
   /** Timeout for a single operation such as the restart of a node, ms. Default 30,000. */

@@ -6,11 +6,11 @@
  * otherwise.
  */
 
+import { errorMessage } from "../../checker/base/text.js";
 import { definitionOf, type Fault } from "../fault.js";
 import { NO_UNDO_JOURNAL } from "../host/undo-journal.js";
-import { type Begin, InjectionContext, type InjectorOptions } from "./injection-context.js";
 import type { InjectionResult, System } from "../system.js";
-import { errorMessage } from "../../checker/base/text.js";
+import { type Begin, InjectionContext, type InjectorOptions } from "./injection-context.js";
 
 export type { InjectorOptions };
 

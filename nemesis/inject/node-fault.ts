@@ -3,12 +3,12 @@
  * "Down" wins over "paused": a node that should be both is paused again after its restart.
  */
 
-import type { Target } from "../system.js";
 import { recordStops } from "../host/signal.js";
 import type { UndoJournal } from "../host/undo-journal.js";
+import type { Target } from "../system.js";
+import { REAL_TIME, type Time } from "../time.js";
 import { poll, withTimeout } from "../timeout.js";
 import { type PreviousState, SharedFault } from "./shared-fault.js";
-import { REAL_TIME, type Time } from "../time.js";
 
 export type NodeFault = "paused" | "terminated" | "killed";
 

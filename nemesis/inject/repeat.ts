@@ -2,9 +2,9 @@
  * Repeats steps in the background while a fault lasts: flapping links, crash loops, clock strobes.
  */
 
-import { sleepUntil } from "../timeout.js";
-import { REAL_TIME, type Time } from "../time.js";
 import { errorMessage } from "../../checker/base/text.js";
+import { REAL_TIME, type Time } from "../time.js";
+import { sleepUntil } from "../timeout.js";
 
 export interface RepeatStep {
   /** Delay after the previous step, or after the start for the first one. */

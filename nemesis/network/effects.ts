@@ -1,7 +1,7 @@
 /** Implements all link faults of `Network` by a single operation: changing the state of a link. */
 
-import { CUT_MODES, type CutMode, type NodeName, type PacketEffects } from "../system.js";
 import type { LinkDelay } from "../system.js";
+import { CUT_MODES, type CutMode, type NodeName, type PacketEffects } from "../system.js";
 import type { LinkState } from "./link.js";
 import type { Framing } from "./message-faults.js";
 

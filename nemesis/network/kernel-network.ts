@@ -3,8 +3,8 @@
  * and counts; traffic control delays packets and limits their rate where they leave.
  */
 
-import { CLIENTS, CUT_MODES, type CutMode, type NodeName, type PacketEffects } from "../system.js";
 import type { LinkCounters, LinkDelay, Network } from "../system.js";
+import { CLIENTS, CUT_MODES, type CutMode, type NodeName, type PacketEffects } from "../system.js";
 import {
   formatFilterRules,
   formatFilterTable,

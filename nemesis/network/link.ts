@@ -1,7 +1,6 @@
 /** One directed link: its active faults and its counters. */
 
-import type { CutMode, NodeName, PacketEffects } from "../system.js";
-import type { LinkDelay, LinkCounters } from "../system.js";
+import type { CutMode, LinkCounters, LinkDelay, NodeName, PacketEffects } from "../system.js";
 import { sampleDelayMs } from "./latency.js";
 
 /** Active faults of a link; null means inactive. */

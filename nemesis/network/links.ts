@@ -6,14 +6,14 @@
 
 import { MessageChannel, type MessagePort, Worker } from "node:worker_threads";
 import { type BirpcReturn, createBirpc } from "birpc";
-import type { LinkCounters, MessageLimit, NodeName, PassedMessages } from "../system.js";
-import type { RemoteRelay } from "./links-worker.js";
-import type { Address } from "./endpoint.js";
-import { LinkEffects } from "./effects.js";
-import type { LinkState } from "./link.js";
-import { type Links, type LinksOptions, listPairs } from "./relay.js";
-import type { LinkMessage } from "./message-log.js";
 import { packageFile } from "../host/package-file.js";
+import type { LinkCounters, MessageLimit, NodeName, PassedMessages } from "../system.js";
+import { LinkEffects } from "./effects.js";
+import type { Address } from "./endpoint.js";
+import type { LinkState } from "./link.js";
+import type { RemoteRelay } from "./links-worker.js";
+import type { LinkMessage } from "./message-log.js";
+import { type Links, type LinksOptions, listPairs } from "./relay.js";
 
 /**
  * Opens one listener on loopback (and optionally a Unix socket) for every pair (from, to), where

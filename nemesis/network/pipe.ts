@@ -11,7 +11,7 @@
 import type { LinkEndpoint } from "./endpoint.js";
 import type { Link, LinkObserver } from "./link.js";
 import { type Framing, MessageFaults } from "./message-faults.js";
-import { MessageRecorder, type MessageLog } from "./message-log.js";
+import { type MessageLog, MessageRecorder } from "./message-log.js";
 
 /** Overhead counted for every queued chunk, so that many tiny chunks are bounded too. */
 const CHUNK_OVERHEAD_BYTES = 256;

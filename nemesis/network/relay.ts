@@ -13,16 +13,16 @@ import {
   CLIENTS,
   type LinkCounters,
   type MessageLimit,
-  type PassedMessages,
   type Network,
   type NodeName,
+  type PassedMessages,
 } from "../system.js";
 import { Connection } from "./connection.js";
 import { Destinations } from "./destinations.js";
-import { PortListener } from "./listener.js";
-import { type Address, LinkEndpoint } from "./endpoint.js";
 import { LinkEffects } from "./effects.js";
+import { type Address, LinkEndpoint } from "./endpoint.js";
 import { Link, type LinkState } from "./link.js";
+import { PortListener } from "./listener.js";
 import { MessageCounter } from "./message-counter.js";
 import type { Framing } from "./message-faults.js";
 import { type LinkMessage, MessageLog, type MessageLogOptions } from "./message-log.js";

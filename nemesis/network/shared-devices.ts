@@ -3,9 +3,9 @@
  * Everything else that the host sends passes unchanged.
  */
 
-import type { UndoJournal } from "../host/undo-journal.js";
-import { findExecutable, runSystemTool } from "../host/run-program.js";
 import { errorMessage } from "../../checker/base/text.js";
+import { findExecutable, runSystemTool } from "../host/run-program.js";
+import type { UndoJournal } from "../host/undo-journal.js";
 import { parseDisciplines, SHARED_ROOT } from "./traffic-control.js";
 
 /**

@@ -6,8 +6,8 @@
  */
 
 import { majorityOf } from "../../checker/base/quorum.js";
-import { pickOne, type LabelledDraw, shuffle, interpolateInteger } from "./draw.js";
 import { CLIENTS, type LinkName, type NodeName } from "../system.js";
+import { interpolateInteger, type LabelledDraw, pickOne, shuffle } from "./draw.js";
 
 /**
  * Which links are cut: receiver -> senders whose bytes do not arrive. One-way; the term is

@@ -10,11 +10,12 @@
  */
 
 import { isMap, isNode, isScalar, isSeq, LineCounter, type Node } from "yaml";
-import { definitionOf, type FaultKind, FAULT_KINDS, type TimedFault, TRIGGERS } from "../fault.js";
+import { errorMessage } from "../../checker/base/text.js";
+import { definitionOf, FAULT_KINDS, type FaultKind, type TimedFault, TRIGGERS } from "../fault.js";
 import { isClient, type NodeName } from "../system.js";
-import { parseMs } from "./statement-values.js";
 import { parseYaml } from "./parse-yaml.js";
 import { parseFault } from "./script-parser.js";
+import { parseMs } from "./statement-values.js";
 import {
   assignIds,
   describeFault,
@@ -23,7 +24,6 @@ import {
   type UnnumberedFault,
   validate,
 } from "./validate-schedule.js";
-import { errorMessage } from "../../checker/base/text.js";
 
 export interface ScriptOptions {
   readonly nodes: readonly NodeName[];

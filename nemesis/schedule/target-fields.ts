@@ -5,9 +5,6 @@
 
 import * as z from "zod";
 import { majorityOf } from "../../checker/base/quorum.js";
-import { createDraw, interpolateInteger, shuffle } from "./draw.js";
-import { StatementError } from "./statement-values.js";
-import { minorityOf } from "./grudge.js";
 import type { StatementOptions } from "../fault-definition.js";
 import {
   CLIENT_NAME,
@@ -18,6 +15,9 @@ import {
   type NodeName,
   type NodeSelector,
 } from "../system.js";
+import { createDraw, interpolateInteger, shuffle } from "./draw.js";
+import { minorityOf } from "./grudge.js";
+import { StatementError } from "./statement-values.js";
 
 export const NAME = z.string("a name").regex(NODE_NAME, "a name");
 

@@ -5,7 +5,7 @@ import * as z from "zod";
 // into every command.
 import { toDotPath } from "zod/v4/core";
 import { isObject } from "../../checker/base/json.js";
-import { definitionOf, type Fault, FAULT_KINDS, type TimedFault, timingFields } from "../fault.js";
+import { definitionOf, FAULT_KINDS, type Fault, type TimedFault, timingFields } from "../fault.js";
 import { areClients } from "./target-fields.js";
 
 export type Schedule =

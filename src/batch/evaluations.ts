@@ -1,17 +1,17 @@
 /** What sweeps and campaigns keep of a run, computed from its history and verdict. */
 
 import { rmSync } from "node:fs";
+import type { CheckerName } from "../../checker/checker-names.js";
+import { judgeWithoutLimits } from "../check/limits.js";
+import type { ResolvedTest } from "../core/resolved-test.js";
+import { hideSecrets } from "../core/secrets.js";
+import { readHistoryFile } from "../directory/history-file.js";
+import { findHistory, readConfig } from "../directory/run-directory.js";
 import type { RunControls } from "../harness/run-controls.js";
 import { runTest } from "../harness/run-test.js";
-import { readHistoryFile } from "../directory/history-file.js";
-import type { JudgedHistory, FinishedRun } from "../run/result.js";
-import { findHistory, readConfig } from "../directory/run-directory.js";
+import type { FinishedRun, JudgedHistory } from "../run/result.js";
 import { summarizeOutcome } from "./campaign/run-outcome.js";
 import { measureRun } from "./sweep/figures.js";
-import { judgeWithoutLimits } from "../check/limits.js";
-import { hideSecrets } from "../core/secrets.js";
-import type { ResolvedTest } from "../core/resolved-test.js";
-import type { CheckerName } from "../../checker/checker-names.js";
 
 /** The ways to evaluate a run. Each lists the checkers whose verdicts it needs. */
 export const EVALUATIONS = {

@@ -9,8 +9,10 @@ import { availableParallelism } from "node:os";
 import { explainNoDataDisk } from "../../nemesis/host/data-disk.js";
 import { killChild } from "../../nemesis/host/run-program.js";
 import { Guardian } from "../cluster/guardian.js";
-import { keepProof } from "../harness/keep-proof.js";
 import { hasOwnCode } from "../config/resolve-test.js";
+import { completeObserver, type Learned, type RunObserver } from "../core/observer.js";
+import type { ResolvedTest } from "../core/resolved-test.js";
+import { keepProof } from "../harness/keep-proof.js";
 import { chooseNetwork, requireResources } from "../harness/requirements.js";
 import type { RunControls } from "../harness/run-controls.js";
 import {
@@ -20,19 +22,17 @@ import {
   TestWorker,
   type WorkerJob,
 } from "../harness/worker.js";
-import { completeObserver, type Learned, type RunObserver } from "../core/observer.js";
 import { REFERENCE } from "../reference/reference.js";
 import type { FinishedRun } from "../run/result.js";
 import {
   type EndedRun,
+  EVALUATIONS,
   type EvaluationName,
   type EvaluationResult,
-  EVALUATIONS,
   explainBreak,
   readRun,
   shortenError,
 } from "./evaluations.js";
-import type { ResolvedTest } from "../core/resolved-test.js";
 
 export interface RunRequest {
   readonly test: ResolvedTest;

@@ -3,7 +3,7 @@
 import type { Reached } from "../../checker/run/situation-count.js";
 import { groupSituations } from "../../checker/run/situations.js";
 import type { Validity } from "../../checker/verdict.js";
-import { type Content, html, type Html } from "../report/chart/html.js";
+import { type Content, type Html, html } from "../report/chart/html.js";
 import { renderVerdictIcon } from "../report/chart/verdict-icon.js";
 import { PAGE_FILES, type PageSummary } from "../report/page-summary.js";
 import {

@@ -1,12 +1,12 @@
 /** Describes the input of `kvtest check`: how it was interpreted, or why that is impossible. */
 
+import { formatCount } from "../../checker/base/text.js";
 import { Keys } from "../../checker/history/elements.js";
 import type { History } from "../../checker/history/operation.js";
 import { columnsOf } from "../../checker/history/operation-columns.js";
-import type { ReadResult } from "../../checker/history/reader.js";
 import { formatProblem } from "../../checker/history/problems.js";
+import type { ReadResult } from "../../checker/history/reader.js";
 import { UsageError } from "../core/usage-error.js";
-import { formatCount } from "../../checker/base/text.js";
 import { draftMap } from "./draft-map.js";
 
 export interface Input {

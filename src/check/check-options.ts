@@ -4,20 +4,20 @@
  */
 
 import { existsSync } from "node:fs";
-import { invalidValue, errorMessage } from "../../checker/base/text.js";
+import { parseExactJson } from "../../checker/base/numbers.js";
+import { errorMessage, invalidValue } from "../../checker/base/text.js";
 import type { LinearizableOptions } from "../../checker/check-linearizable.js";
 import type { Json } from "../../checker/history/event.js";
 import { type Initial, parseInitial } from "../../checker/history/initial.js";
 import type { RecordFunction } from "../../checker/history/record-map.js";
 import { readExpected } from "../core/expectation.js";
+import { readInput } from "../core/inputs.js";
 import type { RunConfig } from "../core/test-spec.js";
 import { UsageError } from "../core/usage-error.js";
 import { importUserModule } from "../core/user-module.js";
-import { readInput } from "../core/inputs.js";
 import { isRunDirectory } from "../directory/history-file.js";
+import { type CheckSubject, parseCheckSubject, type SubjectFlags } from "./check-subject.js";
 import { readModel } from "./load-model.js";
-import { type CheckSubject, type SubjectFlags, parseCheckSubject } from "./check-subject.js";
-import { parseExactJson } from "../../checker/base/numbers.js";
 
 export interface CheckFlags extends SubjectFlags {
   readonly json?: boolean;

@@ -2,15 +2,17 @@
 
 import { join } from "node:path";
 import {
-  checkHistory,
+  applyInitial,
   type CheckOptions,
+  checkHistory,
   HistoryError,
   requireKnownOperations,
-  applyInitial,
 } from "../../checker/check-history.js";
 import { checkLinearizable } from "../../checker/check-linearizable.js";
-import type { History } from "../../checker/history/operation.js";
+import type { CheckerName } from "../../checker/checker-names.js";
+import { findDetails } from "../../checker/checks.js";
 import { translateWorkloadName } from "../../checker/history/jepsen.js";
+import type { History } from "../../checker/history/operation.js";
 import { FORMATS, type ReadHistory, type ReadOptions } from "../../checker/history/reader.js";
 import { CHECK_NAMES, judgeHistory, type RunVerdict } from "../../checker/judge.js";
 import type { CheckResult } from "../../checker/verdict.js";
@@ -21,18 +23,16 @@ import type { RunConfig } from "../core/test-spec.js";
 import { UsageError } from "../core/usage-error.js";
 import { RUN_FILES } from "../directory/files.js";
 import { readHistoryFile } from "../directory/history-file.js";
-import { createJudgeOptions, listRecordedCheckers } from "./judge-options.js";
-import { createLimitChecker } from "./limits.js";
 import { describeOperations, type Input, refusal } from "./check-input.js";
 import {
   type CheckCommandOptions,
+  type CheckFlags,
   readCheckOptions,
   type Warn,
-  type CheckFlags,
 } from "./check-options.js";
 import { CHECKABLE_NAMES, type CheckSubject, parseCheckSubject } from "./check-subject.js";
-import { findDetails } from "../../checker/checks.js";
-import type { CheckerName } from "../../checker/checker-names.js";
+import { createJudgeOptions, listRecordedCheckers } from "./judge-options.js";
+import { createLimitChecker } from "./limits.js";
 
 export interface CheckedPath {
   readonly config: RunConfig | null;

@@ -1,18 +1,18 @@
 /** Determines the workload and the expected consistency models for `kvtest check`. */
 
+import { parseDecimal } from "../../checker/base/numbers.js";
 import { invalidValue, toKebabCase } from "../../checker/base/text.js";
 import { CONSISTENCY_NAMES, parseConsistencyName } from "../../checker/consistency/models.js";
 import { levelProblems } from "../../checker/isolation/levels.js";
 import type { CheckName } from "../../checker/judge.js";
 import { DELIVERIES } from "../../checker/workload/total-queue.js";
 import {
-  checkerForWorkload,
   type CheckableWorkload,
+  checkerForWorkload,
   WORKLOAD_CHECKERS,
 } from "../../checker/workload/workload.js";
 import { readExpected } from "../core/expectation.js";
 import type { RunConfig } from "../core/test-spec.js";
-import { parseDecimal } from "../../checker/base/numbers.js";
 
 export const CHECKABLE_NAMES: readonly CheckableWorkload["name"][] = [
   "register",

@@ -3,11 +3,11 @@
  */
 
 import { readFileSync } from "node:fs";
+import type { History } from "../../checker/history/operation.js";
 import { readHistory } from "../../checker/history/reader.js";
 import { findEarlyViolation, type JudgeOptions } from "../../checker/judge.js";
 import type { CheckResult } from "../../checker/verdict.js";
 import type { HistoryWriter } from "../directory/history-writer.js";
-import type { History } from "../../checker/history/operation.js";
 
 export interface EarlyCheckOptions {
   readonly file: string;

@@ -1,19 +1,19 @@
 /** Derives the options of the checkers from the configuration of a run. */
 
+import type { CheckerName } from "../../checker/checker-names.js";
 import { CONSISTENCY_NAMES } from "../../checker/consistency/models.js";
 import { LEVELS } from "../../checker/isolation/levels.js";
 import {
   builtInChecks,
-  type Checker,
   CHECK_NAMES,
+  type Checker,
   type JudgeOptions,
 } from "../../checker/judge.js";
 import { MODEL_NAMES } from "../../checker/model/models.js";
 import { SEVERITY } from "../../checker/verdict.js";
+import { hideAroundNames, hideAroundWords, hideSecrets, replaceTexts } from "../core/secrets.js";
 import type { TestSpec } from "../core/test-spec.js";
 import { createLimitChecker } from "./limits.js";
-import { hideAroundNames, hideAroundWords, hideSecrets, replaceTexts } from "../core/secrets.js";
-import type { CheckerName } from "../../checker/checker-names.js";
 
 export interface CheckOptions {
   readonly allowUntested: boolean;

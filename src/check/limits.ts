@@ -1,19 +1,19 @@
 /** Measures the metric of a limit in a run, and compares it with the bound. */
 
+import { findDetails } from "../../checker/checks.js";
 import type { History } from "../../checker/history/operation.js";
 import type { Checker, RunVerdict } from "../../checker/judge.js";
+import { measurePerformance, selectOperations } from "../../checker/run/performance.js";
 import {
   OPERATION_KINDS,
   type OperationKind,
   type SlowService,
 } from "../../checker/run/performance-details.js";
-import { measurePerformance, selectOperations } from "../../checker/run/performance.js";
+import { nameKeys, STALLED } from "../../checker/run/performance-text.js";
 import { listUnconfirmedServices } from "../../checker/run/slow-services.js";
 import { toValidity, type Validity, worstValidity } from "../../checker/verdict.js";
 import { type Limit, METRICS, parseExpectation } from "../core/expectation.js";
-import { formatNumber, formatDuration, formatPercent, formatRate } from "../diagnosis/format.js";
-import { findDetails } from "../../checker/checks.js";
-import { nameKeys, STALLED } from "../../checker/run/performance-text.js";
+import { formatDuration, formatNumber, formatPercent, formatRate } from "../diagnosis/format.js";
 
 interface LimitResult {
   /** Whether the limit is met, or null if that is undecided. */

@@ -10,44 +10,47 @@ import { existsSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { Command } from "commander";
 import { formatCount } from "../../checker/base/text.js";
-import { countCores } from "../batch/scheduler.js";
-import { requireResolved } from "../config/resolve-test.js";
-import { findSuiteFile } from "../config/read-file.js";
-import { requireResourcesOfAll } from "../harness/requirements.js";
-import { listsTests, loadSuite, formatSuiteCommand } from "../config/suite.js";
-import type { ConfiguredDatabase } from "../core/database.js";
-import { quoteArgument } from "../core/quote-argument.js";
-import { readVersionOfKvtest } from "../core/version.js";
-import { requireNoInput } from "../core/inputs.js";
+import { type CampaignRun, type CampaignTest, runPart } from "../batch/campaign/campaign.js";
 import type { Part } from "../batch/campaign/campaign-file.js";
+import { readPart } from "../batch/campaign/campaign-part.js";
+import { listKnownFailures } from "../batch/campaign/campaign-report.js";
+import { judgePart, mergeResults, readKnown } from "../batch/campaign/campaign-results.js";
 import {
   describeSearch,
   formatCampaign,
   formatProgress,
 } from "../batch/campaign/describe-campaign.js";
-import { isContained } from "../batch/runner.js";
-import { renderSearch } from "../batch/search-page.js";
-import { listKnownFailures } from "../batch/campaign/campaign-report.js";
-import { judgeCampaign } from "../batch/campaign/judge-campaign.js";
-import { judgePart, mergeResults, readKnown } from "../batch/campaign/campaign-results.js";
-import { readPart } from "../batch/campaign/campaign-part.js";
-import { type CampaignRun, type CampaignTest, runPart } from "../batch/campaign/campaign.js";
 import { type DrawRequest, drawTest } from "../batch/campaign/draw-test.js";
+import { judgeCampaign } from "../batch/campaign/judge-campaign.js";
 import { readProgramState } from "../batch/campaign/program-state.js";
+import { isContained } from "../batch/runner.js";
+import { countCores } from "../batch/scheduler.js";
+import { renderSearch } from "../batch/search-page.js";
 import {
   combineSettings,
+  formatArguments,
   formatSetting,
-  type Setting,
-  SWEPT_OPTIONS,
   loadDatabases,
   readAxes,
-  formatArguments,
+  type Setting,
+  SWEPT_OPTIONS,
 } from "../batch/sweep/settings.js";
-import { duration, integer, parseValue, type Given } from "../option.js";
+import { withOptions } from "../config/options.js";
+import { findSuiteFile } from "../config/read-file.js";
+import { requireResolved } from "../config/resolve-test.js";
+import { formatSuiteCommand, listsTests, loadSuite } from "../config/suite.js";
+import type { ConfiguredDatabase } from "../core/database.js";
+import { requireNoInput } from "../core/inputs.js";
+import { quoteArgument } from "../core/quote-argument.js";
+import type { TestSource } from "../core/resolved-test.js";
+import { hideInOptions } from "../core/secrets.js";
+import { readVersionOfKvtest } from "../core/version.js";
+import { formatRunId, writeOutput } from "../directory/create-run.js";
+import { updateIndex, updateIndexAbove } from "../directory/update-index.js";
+import { requireResourcesOfAll } from "../harness/requirements.js";
+import { duration, type Given, integer, parseValue } from "../option.js";
 import { REFERENCE } from "../reference/reference.js";
 import { PAGE_FILES } from "../report/page-summary.js";
-import { writeOutput, formatRunId } from "../directory/create-run.js";
-import { updateIndex, updateIndexAbove } from "../directory/update-index.js";
 import { exitCodeOf, UsageError, warn } from "./exit.js";
 import {
   addProjectDatabase,
@@ -58,11 +61,8 @@ import {
 import { describeNextStep } from "./pages.js";
 import { relativePath } from "./progress-text.js";
 import { handleShutdown } from "./signals.js";
-import { addHiddenOptions } from "./test-options.js";
-import { hideInOptions } from "../core/secrets.js";
 import { showStatus } from "./status.js";
-import { withOptions } from "../config/options.js";
-import type { TestSource } from "../core/resolved-test.js";
+import { addHiddenOptions } from "./test-options.js";
 
 interface Flags extends Given {
   readonly for?: string;

@@ -3,14 +3,14 @@
 import { Command } from "commander";
 import { CHECK_NAMES } from "../../checker/judge.js";
 import { MODEL_NAMES } from "../../checker/model/models.js";
-import { checkPath, type CheckedPath } from "../check/check-path.js";
 import { inputInWords } from "../check/check-input.js";
 import { type CheckFlags, MAP_OPTION } from "../check/check-options.js";
+import { type CheckedPath, checkPath } from "../check/check-path.js";
 import { CHECK_SETTINGS, CHECKABLE_NAMES } from "../check/check-subject.js";
+import { requireNoInput } from "../core/inputs.js";
 import { addFindings } from "../diagnosis/diagnosis-text.js";
 import { scoreVerdict } from "../diagnosis/scorecard.js";
 import type { Diagnosis } from "../diagnosis/violations.js";
-import { requireNoInput } from "../core/inputs.js";
 import { describeFailure, exitCodeOf, warn } from "./exit.js";
 import { filterHelp } from "./given-options.js";
 import { formatSummary } from "./summary.js";

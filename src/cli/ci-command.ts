@@ -9,28 +9,27 @@
 import { appendFileSync, mkdirSync } from "node:fs";
 import { basename, dirname, resolve } from "node:path";
 import { Command } from "commander";
-import { SUITE_FILES } from "../config/read-file.js";
-import { writeOutput } from "../directory/create-run.js";
 import { formatAnnotations, formatSummary } from "../batch/ci/github.js";
 import { formatJunit } from "../batch/ci/junit.js";
+import { type EndedSuite, runSelectedSuite } from "../batch/ci/run-suite.js";
 import { describeFailure, type TestResult } from "../batch/ci/run-tests.js";
+import {
+  listWantedTrials,
+  type SelectionOptions,
+  selectSuite,
+  WALKING_TIME,
+} from "../batch/ci/select-tests.js";
+import { findSuiteFile, SUITE_FILES } from "../config/read-file.js";
+import { recordInput, requireNoInput } from "../core/inputs.js";
+import { writeOutput } from "../directory/create-run.js";
+import { describeRunError } from "../harness/worker.js";
 import { formatShrunk, formatSuiteNotes, formatTestResult } from "./ci-text.js";
 import { EXIT, exitCodeOf, warn } from "./exit.js";
 import { allowOnly } from "./given-options.js";
 import { ProgressLine } from "./progress-line.js";
 import { describeReruns, describeTrials } from "./progress-text.js";
 import { handleShutdown } from "./signals.js";
-import { findSuiteFile } from "../config/read-file.js";
-import { recordInput, requireNoInput } from "../core/inputs.js";
 import { readTerminalStyle } from "./verdict-text.js";
-import { describeRunError } from "../harness/worker.js";
-import {
-  selectSuite,
-  listWantedTrials,
-  type SelectionOptions,
-  WALKING_TIME,
-} from "../batch/ci/select-tests.js";
-import { runSelectedSuite, type EndedSuite } from "../batch/ci/run-suite.js";
 
 interface Flags extends SelectionOptions {
   readonly out: string;

@@ -4,11 +4,11 @@
  */
 
 import { join, relative, resolve } from "node:path";
-import { wrap } from "../../checker/base/text.js";
 import { addTo } from "../../checker/base/lists.js";
+import { wrap } from "../../checker/base/text.js";
 import {
-  listSituationLines,
   describeReached,
+  listSituationLines,
   listUnreached,
 } from "../../checker/run/situations.js";
 import { type Attempt, listLogged } from "../batch/ci/policy.js";

@@ -7,11 +7,11 @@ import { pipeline } from "node:stream/promises";
 import { Command } from "commander";
 import { OUTPUT_FORMATS, type OutputFormat, writeHistory } from "../../checker/history/convert.js";
 import { FORMATS } from "../../checker/history/reader.js";
-import { writeOutput } from "../directory/create-run.js";
-import { recordRunAsInput, RUN_FILES } from "../directory/files.js";
-import { isRunDirectory, readHistoryFile } from "../directory/history-file.js";
 import { describeOperations, refusal } from "../check/check-input.js";
-import { MAP_OPTION, loadMap } from "../check/check-options.js";
+import { loadMap, MAP_OPTION } from "../check/check-options.js";
+import { writeOutput } from "../directory/create-run.js";
+import { RUN_FILES, recordRunAsInput } from "../directory/files.js";
+import { isRunDirectory, readHistoryFile } from "../directory/history-file.js";
 import { UsageError } from "./exit.js";
 import { hideStatus } from "./status.js";
 

@@ -1,14 +1,14 @@
 /** `kvtest demo`: runs a scenario on a real cluster, step by step. */
 
 import { Command } from "commander";
-import { SCENARIOS } from "../reference/shell/scenarios.js";
 import { runScenario } from "../reference/shell/run-scenario.js";
 import {
-  formatScenarioPart,
   formatConclusion,
+  formatScenarioPart,
   formatScenarioStep,
   formatScenarioTitle,
 } from "../reference/shell/scenario-text.js";
+import { SCENARIOS } from "../reference/shell/scenarios.js";
 import { EXIT, UsageError } from "./exit.js";
 import { handleShutdown } from "./signals.js";
 

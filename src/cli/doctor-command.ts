@@ -5,8 +5,7 @@
 
 import { Command } from "commander";
 import { invalidValue, toKebabCase } from "../../checker/base/text.js";
-import { choosePrograms } from "../database/choose-programs.js";
-import { DefinitionError } from "../database/smoke-test/mistake.js";
+import { ProgramError } from "../cluster/installed-program.js";
 import {
   DATABASE_OPTIONS,
   findProjectDatabase,
@@ -14,17 +13,18 @@ import {
   requireDatabase,
 } from "../config/load.js";
 import { HOST_OPTIONS, TEST_OPTIONS, withOptions } from "../config/options.js";
+import { choosePrograms } from "../database/choose-programs.js";
 import { DATABASES } from "../database/known/catalogue.js";
-import { ProgramError } from "../cluster/installed-program.js";
+import { DefinitionError } from "../database/smoke-test/mistake.js";
+import { REFERENCE } from "../reference/reference.js";
 import { checkEnvironment, type EnvironmentCheck } from "../setup/doctor/check-environment.js";
 import { checkHosts } from "../setup/doctor/check-hosts.js";
 import { describeDatabase } from "../setup/doctor/describe-database.js";
 import { describeSmokeTest } from "../setup/doctor/try-database.js";
-import { REFERENCE } from "../reference/reference.js";
 import { EXIT, UsageError } from "./exit.js";
 import { addProjectDatabase, allowOnly, hideUnlessAll, listGivenOptions } from "./given-options.js";
-import { tryOut } from "./try-out.js";
 import { addOptions, readTestFlags } from "./test-options.js";
+import { tryOut } from "./try-out.js";
 import { paint, readTerminalStyle } from "./verdict-text.js";
 
 const MARKS = { ok: "valid", missing: "unknown", broken: "invalid" } as const;

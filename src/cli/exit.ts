@@ -5,7 +5,7 @@
  */
 
 import type { Validity } from "../../checker/verdict.js";
-import { UsageError, isUsageError } from "../core/usage-error.js";
+import { isUsageError, UsageError } from "../core/usage-error.js";
 
 export { UsageError };
 

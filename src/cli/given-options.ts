@@ -5,10 +5,10 @@
 
 import { type Command, Help, type Option } from "commander";
 import { toKebabCase } from "../../checker/base/text.js";
+import { describeUnusedFields } from "../config/load.js";
+import type { TestSource } from "../core/resolved-test.js";
 import { UsageError, warn } from "./exit.js";
 import { OUTSIDE } from "./inside-container.js";
-import type { TestSource } from "../core/resolved-test.js";
-import { describeUnusedFields } from "../config/load.js";
 
 /** Parses a flag that may be given several times, by collecting its values in an array. */
 export const collectValues = (

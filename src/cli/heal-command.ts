@@ -3,16 +3,16 @@
  * journals, the files in which kvtest records how to undo the faults that it injects.
  */
 
-import { sumBy } from "es-toolkit";
-import { requireHostNames } from "../config/placement.js";
 import { realpathSync, rmSync } from "node:fs";
 import { Command } from "commander";
+import { sumBy } from "es-toolkit";
 import { errorMessage } from "../../checker/base/text.js";
 import { describeUndo } from "../../nemesis/heal.js";
 import { readUndoJournal } from "../../nemesis/host/undo-journal.js";
 import { heal } from "../../nemesis/index.js";
 import { openHosts } from "../cluster/open-hosts.js";
 import { HOST_OPTIONS } from "../config/options.js";
+import { requireHostNames } from "../config/placement.js";
 import { isDirectory } from "../directory/files.js";
 import { listJournals } from "../run/journals.js";
 import { EXIT, UsageError } from "./exit.js";

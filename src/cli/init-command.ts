@@ -6,33 +6,35 @@
 import { existsSync, statSync } from "node:fs";
 import { basename, join, relative, resolve } from "node:path";
 import { Command } from "commander";
-import { invalidValue, formatDuration } from "../../checker/base/text.js";
-import { resolveTest, requireResolved } from "../config/resolve-test.js";
-import { quoteArgument } from "../core/quote-argument.js";
-import { describeRunError } from "../harness/worker.js";
-import { findComposeFile, listNestedComposeFiles } from "../database/compose/compose.js";
+import { formatDuration, invalidValue } from "../../checker/base/text.js";
 import { SlowStart } from "../cluster/node.js";
 import { listMissing } from "../cluster/packages.js";
 import { HAS_PRIVATE_NETWORK } from "../cluster/private-network.js";
 import { loadDatabase } from "../config/load.js";
+import { withOptions } from "../config/options.js";
 import { SUITE_FILES } from "../config/read-file.js";
+import { requireResolved, resolveTest } from "../config/resolve-test.js";
+import { quoteArgument } from "../core/quote-argument.js";
+import { findComposeFile, listNestedComposeFiles } from "../database/compose/compose.js";
 import type { DatabaseDefinition } from "../database/definition.js";
 import { DATABASES } from "../database/known/catalogue.js";
-import { FAILOVER_PATIENCE_MS } from "../plan/scripts.js";
-import { describeSmokeTest } from "../setup/doctor/try-database.js";
 import { findTemplates, type TemplateFields } from "../database/templates/protocols.js";
 import { listShellLimits } from "../database/templates/shell.js";
+import { describeRunError } from "../harness/worker.js";
+import { FAILOVER_PATIENCE_MS } from "../plan/scripts.js";
+import { describeSmokeTest } from "../setup/doctor/try-database.js";
 import { type PastedTemplates, readCommands } from "../setup/init/commands.js";
 import { EXAMPLES, UnclearRequest } from "../setup/init/curl.js";
 import {
-  adoptPorts,
   type Answers,
+  adoptPorts,
   CLIENT_EXAMPLE,
   draftDefinition,
   EXPECTATIONS,
   usesPeers,
 } from "../setup/init/draft.js";
 import {
+  chooseRunDefaults,
   describeOpen,
   formatBuiltInSuite,
   formatOwnSuite,
@@ -41,7 +43,6 @@ import {
   listSteps,
   OPEN,
   SOURCE_VARIABLE,
-  chooseRunDefaults,
 } from "../setup/init/files.js";
 import { learnReplies, UnacknowledgedWrites } from "../setup/init/learn.js";
 import { measureFailoverOf } from "../setup/init/measure-failover.js";
@@ -49,11 +50,10 @@ import { findNpmSource, SUITE, WORKFLOW, writeProject } from "../setup/init/writ
 import { EXIT, UsageError } from "./exit.js";
 import { allowOnly, collectValues, hideUnlessAll } from "./given-options.js";
 import { locateOwnFile } from "./pages.js";
-import { handleShutdown } from "./signals.js";
-import { tryOut } from "./try-out.js";
-import { hideStatus, showStatus } from "./status.js";
 import { ProgressLine } from "./progress-line.js";
-import { withOptions } from "../config/options.js";
+import { handleShutdown } from "./signals.js";
+import { hideStatus, showStatus } from "./status.js";
+import { tryOut } from "./try-out.js";
 
 const START_EXAMPLE = "python3 store.py --port {port} --data {data} --peers {peers}";
 

@@ -6,13 +6,17 @@
 import { join, relative } from "node:path";
 import { Command, Option } from "commander";
 import { toKebabCase } from "../../checker/base/text.js";
+import { findDetails } from "../../checker/checks.js";
 import { NodeStartError } from "../cluster/node.js";
-import { resolveTest, requireResolved } from "../config/resolve-test.js";
-import { runTest } from "../harness/run-test.js";
+import { requireResolved, resolveTest } from "../config/resolve-test.js";
 import { quoteArgument } from "../core/quote-argument.js";
+import type { ResolvedTest, TestSource } from "../core/resolved-test.js";
 import type { TestSpec } from "../core/test-spec.js";
+import { escapeInvisible } from "../diagnosis/format.js";
+import { RUN_FILES } from "../directory/files.js";
+import { runTest } from "../harness/run-test.js";
 import { describeMissed, findTargets, type Measurements } from "../maelstrom/challenges.js";
-import { MaelstromCluster, type ClusterObserver } from "../maelstrom/cluster.js";
+import { type ClusterObserver, MaelstromCluster } from "../maelstrom/cluster.js";
 import {
   createMaelstromDatabase,
   findNodeProgram,
@@ -21,9 +25,7 @@ import {
 import { formatProblem, type NodeProblem } from "../maelstrom/node-problem.js";
 import { MAELSTROM_OPTIONS, translateMaelstromOptions } from "../maelstrom/options.js";
 import { MAELSTROM_WORKLOADS } from "../maelstrom/workloads.js";
-import { type Given, formatValue } from "../option.js";
-import { escapeInvisible } from "../diagnosis/format.js";
-import { RUN_FILES } from "../directory/files.js";
+import { formatValue, type Given } from "../option.js";
 import type { FinishedRun } from "../run/result.js";
 import { EXIT, exitCodeOf, UsageError } from "./exit.js";
 import { hideUnlessAll, listGivenOptions } from "./given-options.js";
@@ -32,8 +34,6 @@ import { handleShutdown } from "./signals.js";
 import { formatSummary } from "./summary.js";
 import { addOptions } from "./test-options.js";
 import { readTerminalStyle } from "./verdict-text.js";
-import { findDetails } from "../../checker/checks.js";
-import type { TestSource, ResolvedTest } from "../core/resolved-test.js";
 
 interface Flags extends Given {
   readonly out: string;

@@ -1,17 +1,17 @@
 /** Runs the command line: help, errors and exit codes for all commands. */
 
 import { Command, CommanderError } from "commander";
-import type { NeedsLinux } from "../harness/requirements.js";
-import { hideValues, hideInMessage } from "../core/secrets.js";
-import { readVersionOfKvtest } from "../core/version.js";
-import { forgetInputs } from "../core/inputs.js";
 import { isForeignCode } from "../core/foreign-code.js";
+import { forgetInputs } from "../core/inputs.js";
+import { hideInMessage, hideValues } from "../core/secrets.js";
+import { readVersionOfKvtest } from "../core/version.js";
 import { escapeInvisible } from "../diagnosis/format.js";
-import { COMMAND_GROUPS, type CommandEntry, COMMANDS } from "./commands.js";
+import type { NeedsLinux } from "../harness/requirements.js";
+import { COMMAND_GROUPS, COMMANDS, type CommandEntry } from "./commands.js";
 import { AlreadyDone, describeFailure, EXIT } from "./exit.js";
+import { guardRepeatedOptions } from "./given-options.js";
 import { connectToOutside, OUTSIDE } from "./inside-container.js";
 import { locatePage } from "./pages.js";
-import { guardRepeatedOptions } from "./given-options.js";
 import { hideStatus, showStatus, startDisplay } from "./status.js";
 
 /**

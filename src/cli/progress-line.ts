@@ -3,9 +3,9 @@
 import { formatDuration } from "../../checker/base/text.js";
 import type { ScheduleEvent } from "../../nemesis/index.js";
 import type { WaitObserver } from "../core/log.js";
-import { type RunObserver, completeObserver } from "../core/observer.js";
-import { truncate, escapeInvisible } from "../diagnosis/format.js";
+import { completeObserver, type RunObserver } from "../core/observer.js";
 import { describeRecordedFault } from "../diagnosis/fault-text.js";
+import { escapeInvisible, truncate } from "../diagnosis/format.js";
 import type { Shutdown } from "./signals.js";
 import { showStatus } from "./status.js";
 

@@ -2,8 +2,8 @@
 
 import { relative, resolve } from "node:path";
 import { formatCount } from "../../checker/base/text.js";
-import type { RerunProgress } from "../batch/shrink/reruns.js";
 import type { SharedProgress } from "../batch/ci/share-trials.js";
+import type { RerunProgress } from "../batch/shrink/reruns.js";
 
 /** Such as `12 of 16 trials done, 31 walks, 9 clusters, about 40 s left; running: majority lost`. */
 export function describeTrials(progress: SharedProgress): string {

@@ -9,26 +9,26 @@
 import { realpathSync } from "node:fs";
 import { join, relative } from "node:path";
 import { formatCount } from "../../checker/base/text.js";
-import { CONFIRMATIONS_MAX, countConfirmations } from "../batch/shrink/reruns.js";
 import { type RegressionTest, writeRegressionTest } from "../batch/shrink/regression-test.js";
-import { type Rerun, findHit } from "../batch/shrink/repeat-test.js";
+import { findHit, type Rerun } from "../batch/shrink/repeat-test.js";
 import { type Repetition, repeatViolation } from "../batch/shrink/repeat-violation.js";
-import { requireResourcesOfAll } from "../harness/requirements.js";
-import { formatLikeCommand } from "../harness/run-test.js";
+import { CONFIRMATIONS_MAX, countConfirmations } from "../batch/shrink/reruns.js";
 import { quoteArgument } from "../core/quote-argument.js";
+import type { ResolvedTest } from "../core/resolved-test.js";
 import { hideInCommand } from "../core/secrets.js";
 import type { Trial } from "../core/trial.js";
 import { escapeInvisible } from "../diagnosis/format.js";
 import { RUN_FILES } from "../directory/files.js";
+import { requireResourcesOfAll } from "../harness/requirements.js";
+import { formatLikeCommand } from "../harness/run-test.js";
+import { readWalk } from "../plan/walk.js";
 import { exitCodeOf, UsageError } from "./exit.js";
 import { openReport } from "./open-report.js";
 import { ProgressLine } from "./progress-line.js";
 import { describeReruns } from "./progress-text.js";
-import { readWalk } from "../plan/walk.js";
 import { handleShutdown } from "./signals.js";
 import { formatField } from "./summary.js";
 import { paint, readTerminalStyle, type Style } from "./verdict-text.js";
-import type { ResolvedTest } from "../core/resolved-test.js";
 
 export interface RepeatFlags {
   readonly like: string;

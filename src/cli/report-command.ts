@@ -6,7 +6,7 @@ import { Command } from "commander";
 import { checkPath } from "../check/check-path.js";
 import { isUsageError } from "../core/usage-error.js";
 import { truncate } from "../diagnosis/format.js";
-import { listRuns, type RunSummary, RUN_FILES, isDirectory } from "../directory/archive.js";
+import { isDirectory, listRuns, RUN_FILES, type RunSummary } from "../directory/archive.js";
 import {
   listEntries,
   locateIndex,
@@ -16,9 +16,9 @@ import {
 import { UsageError, warn } from "./exit.js";
 import { allowOnly } from "./given-options.js";
 import { openReport } from "./open-report.js";
+import { showStatus } from "./status.js";
 import { paint, readTerminalStyle, type Style } from "./verdict-text.js";
 import { writeReport } from "./write-report.js";
-import { showStatus } from "./status.js";
 
 interface Flags {
   readonly out?: string;

@@ -2,20 +2,22 @@
 
 import { join, relative } from "node:path";
 import { Command, Option } from "commander";
+import { judgeWithoutLimits } from "../check/limits.js";
 import { NodeStartError } from "../cluster/node.js";
 import { requireDatabase } from "../config/load.js";
 import { DB_OPTION, TEST_OPTIONS, withOptions } from "../config/options.js";
+import { loadRecordedTest, readRecordedTest } from "../config/recorded.js";
 import { requireResolved } from "../config/resolve-test.js";
-import { readRecordedTest, loadRecordedTest } from "../config/recorded.js";
-import { formatLikeCommand, runTest } from "../harness/run-test.js";
 import { quoteArgument } from "../core/quote-argument.js";
+import type { ResolvedTest } from "../core/resolved-test.js";
 import { HIDDEN } from "../core/secrets.js";
 import { chooseCommand, type TestSpec } from "../core/test-spec.js";
 import { describeSubject } from "../diagnosis/describe.js";
 import { scoreVerdict } from "../diagnosis/scorecard.js";
 import { RUN_FILES } from "../directory/archive.js";
 import { readVerdict } from "../directory/run-directory.js";
-import { judgeWithoutLimits } from "../check/limits.js";
+import { formatLikeCommand, runTest } from "../harness/run-test.js";
+import type { GivenOptions } from "../option.js";
 import type { FinishedRun } from "../run/result.js";
 import { exitCodeOf, UsageError } from "./exit.js";
 import { addProjectDatabase, allowOnly, warnOfUnusedFields } from "./given-options.js";
@@ -27,12 +29,10 @@ import {
   addOptions,
   formatWorkloads,
   OUTPUT_GROUP,
-  shortenHelp,
   readTestFlags,
+  shortenHelp,
 } from "./test-options.js";
 import { readTerminalStyle } from "./verdict-text.js";
-import type { GivenOptions } from "../option.js";
-import type { ResolvedTest } from "../core/resolved-test.js";
 
 interface Flags {
   readonly db?: string;

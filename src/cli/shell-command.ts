@@ -9,7 +9,7 @@ import { invalidValue } from "../../checker/base/text.js";
 import { CLUSTER_OPTIONS, splitSettings } from "../config/options.js";
 import { readDatabaseSettings, readPlacement } from "../config/placement.js";
 import { duration, parseValue, readOptions } from "../option.js";
-import { describeProtocol, createReference } from "../reference/reference.js";
+import { createReference, describeProtocol } from "../reference/reference.js";
 import { configureStore } from "../reference/settings.js";
 import { connectControl, listClusters, serveControl } from "../reference/shell/channel.js";
 import { parseCommand, SHELL_COMMANDS } from "../reference/shell/command.js";

@@ -20,13 +20,13 @@ import { buildOwnImage } from "../cluster/container/own-image.js";
 import type { Container } from "../cluster/launch.js";
 import { listNodes, resolveNode } from "../cluster/node-definition.js";
 import { findSuiteFile, readConfigFile } from "../config/read-file.js";
-import { CANNOT_RUN, type NeedsLinux } from "../harness/requirements.js";
 import { listInputs } from "../core/inputs.js";
 import type { ChosenDatabase } from "../database/configure.js";
 import type { DefinedDatabase } from "../database/create-database.js";
 import { escapeInvisible } from "../diagnosis/format.js";
+import { CANNOT_RUN, type NeedsLinux } from "../harness/requirements.js";
 import { UsageError } from "./exit.js";
-import { type Ending, type Outside, OUTSIDE_VARIABLE } from "./inside-container.js";
+import { type Ending, OUTSIDE_VARIABLE, type Outside } from "./inside-container.js";
 import { openReport } from "./open-report.js";
 import { hideStatus, showStatus } from "./status.js";
 

@@ -4,32 +4,32 @@
  */
 
 import { formatCount, formatList, wrap } from "../../checker/base/text.js";
+import { findDetails, hasAllowedExits } from "../../checker/checks.js";
+import type { Untested } from "../../checker/run/completion.js";
 import {
   describeLateness,
   describeUnsent,
   summarizeAvailability,
 } from "../../checker/run/performance-text.js";
 import {
-  listSituationLines,
   describeReached,
+  listSituationLines,
   listUnreached,
 } from "../../checker/run/situations.js";
 import { describeEffects } from "../../checker/run/tested.js";
 import { type Validity } from "../../checker/verdict.js";
-import { escapeInvisible, truncate } from "../diagnosis/format.js";
 import { formatFindings, formatTrialTable } from "../diagnosis/diagnosis-text.js";
+import { escapeInvisible, truncate } from "../diagnosis/format.js";
 import {
   abbreviateUntested,
-  describeLogged,
   type Diagnosed,
+  describeLogged,
   outlineVerdict,
 } from "../diagnosis/outline.js";
 import type { Scorecard } from "../diagnosis/scorecard.js";
 import type { TrialTable } from "../diagnosis/trial-table.js";
 import { describeNextStep } from "./pages.js";
 import { formatChecks, paint, type Style } from "./verdict-text.js";
-import { findDetails, hasAllowedExits } from "../../checker/checks.js";
-import type { Untested } from "../../checker/run/completion.js";
 
 /** With `isVerbose`, the summary has the table of trials and every check, whatever the verdict. */
 export function formatSummary(run: Diagnosed, style: Style, isVerbose = false): string {

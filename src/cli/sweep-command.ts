@@ -9,39 +9,39 @@
 import { join } from "node:path";
 import { Command } from "commander";
 import { formatCount, wrap } from "../../checker/base/text.js";
-import { hideInOptions } from "../core/secrets.js";
-import { quoteArgument } from "../core/quote-argument.js";
-import type { SweepReport } from "../batch/sweep/recommendation.js";
-import type { RunTasksOptions } from "../batch/sweep/run-tasks.js";
-import { formatSetting, formatSettingShort, SWEPT_OPTIONS } from "../batch/sweep/settings.js";
-import {
-  SWEEP_FILES,
-  type SweepPlan,
-  type SweepTask,
-  remainingTasks,
-  isMeasuring,
-} from "../batch/sweep/sweep-plan.js";
-import { describeSweep, formatRow, formatSweepTable } from "../batch/sweep/sweep-text.js";
-import { escapeInvisible } from "../diagnosis/format.js";
-import { EXIT, exitCodeOf, warn } from "./exit.js";
-import { addProjectDatabase, allowOnly, warnOfUnusedFields } from "./given-options.js";
-import { formatRoughly, relativePath } from "./progress-text.js";
-import { handleShutdown } from "./signals.js";
-import { addHiddenOptions } from "./test-options.js";
-import { readTerminalStyle } from "./verdict-text.js";
-import { showStatus } from "./status.js";
-import { ProgressLine } from "./progress-line.js";
 import {
   DEFAULT_FAULTS,
   JOBS_MAX,
   KEYS,
-  requireInteger,
-  WORKLOAD,
   planSweep,
+  requireInteger,
   type SweepFlags,
+  WORKLOAD,
 } from "../batch/sweep/plan-sweep.js";
+import type { SweepReport } from "../batch/sweep/recommendation.js";
 import { listPrograms, PROGRAM_OPTIONS, readSweep } from "../batch/sweep/resume-sweep.js";
-import { type Round, runPreparedSweep, type FinishedFigures } from "../batch/sweep/run-sweep.js";
+import { type FinishedFigures, type Round, runPreparedSweep } from "../batch/sweep/run-sweep.js";
+import type { RunTasksOptions } from "../batch/sweep/run-tasks.js";
+import { formatSetting, formatSettingShort, SWEPT_OPTIONS } from "../batch/sweep/settings.js";
+import {
+  isMeasuring,
+  remainingTasks,
+  SWEEP_FILES,
+  type SweepPlan,
+  type SweepTask,
+} from "../batch/sweep/sweep-plan.js";
+import { describeSweep, formatRow, formatSweepTable } from "../batch/sweep/sweep-text.js";
+import { quoteArgument } from "../core/quote-argument.js";
+import { hideInOptions } from "../core/secrets.js";
+import { escapeInvisible } from "../diagnosis/format.js";
+import { EXIT, exitCodeOf, warn } from "./exit.js";
+import { addProjectDatabase, allowOnly, warnOfUnusedFields } from "./given-options.js";
+import { ProgressLine } from "./progress-line.js";
+import { formatRoughly, relativePath } from "./progress-text.js";
+import { handleShutdown } from "./signals.js";
+import { showStatus } from "./status.js";
+import { addHiddenOptions } from "./test-options.js";
+import { readTerminalStyle } from "./verdict-text.js";
 
 interface Flags extends SweepFlags {
   readonly jobs?: string;

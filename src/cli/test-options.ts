@@ -10,15 +10,15 @@ import { DRAWN_KINDS } from "../../nemesis/schedule/draw-faults.js";
 import { FAULT_SETTINGS } from "../config/faults.js";
 import {
   NEMESIS_OPTIONS,
-  TEST_OPTIONS,
   normalizeOptions,
+  TEST_OPTIONS,
   WORKLOAD_PREFIX,
 } from "../config/options.js";
+import { type GivenOptions, type Options, readMeta } from "../option.js";
 import { findKinds } from "../plan/drawn-faults.js";
-import { type Options, readMeta, type GivenOptions } from "../option.js";
 import { findMode, MODE_NAMES, MODES } from "../reference/modes/modes.js";
+import { PLANTED_BUGS, type PlantedBug } from "../reference/server/protocol/planted-bugs.js";
 import { findModes, SHARED_SETTINGS } from "../reference/settings.js";
-import { type PlantedBug, PLANTED_BUGS } from "../reference/server/protocol/planted-bugs.js";
 import { WORKLOADS } from "../workload/presets.js";
 import { UsageError } from "./exit.js";
 import { collectValues, filterHelp, joinValues } from "./given-options.js";

@@ -4,18 +4,18 @@
  */
 
 import { constants } from "node:os";
-import type { ChosenDatabase } from "../database/configure.js";
-import type { DefinedDatabase } from "../database/create-database.js";
 import { HAS_PRIVATE_NETWORK, startInPrivateNetwork } from "../cluster/private-network.js";
 import { requireResolved } from "../config/resolve-test.js";
-import { requireResources, chooseNetwork } from "../harness/requirements.js";
 import type { PreparedPrograms } from "../core/database.js";
+import type { TestSource } from "../core/resolved-test.js";
+import type { ChosenDatabase } from "../database/configure.js";
+import type { DefinedDatabase } from "../database/create-database.js";
+import { chooseNetwork, requireResources } from "../harness/requirements.js";
 import { type TriedCluster, tryDatabase } from "../setup/doctor/try-database.js";
-import { UsageError, AlreadyDone } from "./exit.js";
+import { AlreadyDone, UsageError } from "./exit.js";
+import { ProgressLine } from "./progress-line.js";
 import { handleShutdown } from "./signals.js";
 import { hideStatus } from "./status.js";
-import { ProgressLine } from "./progress-line.js";
-import type { TestSource } from "../core/resolved-test.js";
 
 /**
  * Starts the cluster of a definition and calls `work` with it. The command may start again in

@@ -2,16 +2,16 @@
 
 import { styleText } from "node:util";
 import { wrap } from "../../checker/base/text.js";
+import { findDetails } from "../../checker/checks.js";
 import { drawAnomalyText } from "../../checker/counterexample/anomaly-text.js";
 import { nameAnomaly } from "../../checker/counterexample/describe-anomaly.js";
-import type { RunVerdict } from "../../checker/judge.js";
 import { drawCounterexample } from "../../checker/counterexample/picture.js";
-import type { Counterexample } from "../../checker/linearizability/details.js";
 import { listOrderLines, listSteps } from "../../checker/counterexample/steps.js";
-import type { Validity, CheckResult } from "../../checker/verdict.js";
+import type { RunVerdict } from "../../checker/judge.js";
+import type { Counterexample } from "../../checker/linearizability/details.js";
+import type { CheckResult, Validity } from "../../checker/verdict.js";
 import { escapeInvisible } from "../diagnosis/format.js";
 import { explainPattern } from "../diagnosis/patterns.js";
-import { findDetails } from "../../checker/checks.js";
 
 const COLOUR = { valid: "green", unknown: "yellow", invalid: "red" } as const;
 

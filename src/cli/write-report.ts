@@ -2,11 +2,11 @@
 
 import { basename } from "node:path";
 import type { CheckedPath } from "../check/check-path.js";
-import { renderReport } from "../report/report.js";
 import { isDirectory } from "../directory/archive.js";
 import { writeOutput } from "../directory/create-run.js";
 import { readNodeLogs } from "../directory/node-logs.js";
 import { readMessages, readTraces } from "../directory/run-directory.js";
+import { renderReport } from "../report/report.js";
 import { showStatus } from "./status.js";
 
 /** Writes the report to `file`. `path` is the run directory or history, or - for standard input. */

@@ -13,11 +13,11 @@ import type { SharedBoundary } from "../../nemesis/host/shared-boundary.js";
 import { NO_UNDO_JOURNAL } from "../../nemesis/host/undo-journal.js";
 import {
   CLIENTS,
-  type UndoJournal,
   type Links,
   REAL_TIME,
   type System,
   type Target,
+  type UndoJournal,
 } from "../../nemesis/index.js";
 import { createBypassWatcher } from "../../nemesis/network/bypass.js";
 import { poll } from "../../nemesis/timeout.js";
@@ -30,10 +30,10 @@ import { type FaultNeeds, NO_NEEDS } from "../core/trial.js";
 import { ALLOW_MORE_TIME } from "./explain-not-ready.js";
 import type { NodeSpec } from "./launch.js";
 import { type Host, openLocalHost } from "./local-host.js";
-import { openClusterNetwork, type ClusterNetwork } from "./network.js";
+import { type ClusterNetwork, openClusterNetwork } from "./network.js";
+import { ClusterNode, NodeStartError } from "./node.js";
 import type { NodeHardware } from "./node-hardware.js";
 import type { NodeProgram, RunningNode } from "./node-program.js";
-import { ClusterNode, NodeStartError } from "./node.js";
 import type { RemoteHost } from "./remote-host.js";
 
 /** Why a node may exit while it is not a member. */

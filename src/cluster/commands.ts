@@ -8,7 +8,7 @@
 
 import type { ChildProcess } from "node:child_process";
 import { subscribe, unsubscribe } from "node:diagnostics_channel";
-import { errorMonitor, type EventEmitter } from "node:events";
+import { type EventEmitter, errorMonitor } from "node:events";
 import { isForeignCode } from "../core/foreign-code.js";
 
 export interface CommandEvent {

@@ -1,7 +1,7 @@
 /** Says what a node that did not become ready is doing instead. */
 
-import { ANY_HOST, listSockets } from "../../nemesis/host/sockets.js";
 import type { ProcessTarget } from "../../nemesis/host/process-group.js";
+import { ANY_HOST, listSockets } from "../../nemesis/host/sockets.js";
 import type { Address } from "../core/endpoint.js";
 
 /** An error quotes this many of the last lines of a node's output. */

@@ -12,10 +12,10 @@ import { FILE_DAMAGES, listOwnFiles } from "../../nemesis/host/files.js";
 import { type SyncWatch, watchSyncs } from "../../nemesis/host/sync-watch.js";
 import { dropUnwrittenData, syncFiles } from "../../nemesis/host/unwritten-data.js";
 import {
-  damageFiles,
-  type FaultKind,
   createFakeClock,
   createFaultyDisk,
+  damageFiles,
+  type FaultKind,
   openDataDisk,
   wipeFolder,
 } from "../../nemesis/index.js";

@@ -5,10 +5,10 @@
 
 import { BUILT_IN_KINDS } from "../../nemesis/fault.js";
 import { explainNoDataDisk } from "../../nemesis/host/data-disk.js";
-import { explainNoExtents } from "../../nemesis/host/unwritten-data.js";
 import { findFaketime } from "../../nemesis/host/faketime.js";
-import { FILE_DAMAGES } from "../../nemesis/host/files.js";
 import { explainNoDiskFaults } from "../../nemesis/host/faulty-disk.js";
+import { FILE_DAMAGES } from "../../nemesis/host/files.js";
+import { explainNoExtents } from "../../nemesis/host/unwritten-data.js";
 import type { FaultKind, FaultSupport } from "../../nemesis/index.js";
 import { explainMissingKind } from "../../nemesis/inject/capabilities.js";
 import { NETEM_DISTRIBUTIONS } from "../../nemesis/network/traffic-control.js";

@@ -23,12 +23,12 @@ import { createInterface } from "node:readline";
 import { fileURLToPath } from "node:url";
 import { createBirpc } from "birpc";
 import { errorMessage } from "../../checker/base/text.js";
-import { explainNoNetem, openSharedDevices, runTc } from "../../nemesis/network/shared-devices.js";
-import { findExecutable, runSystemTool } from "../../nemesis/host/run-program.js";
 import type { HealResult } from "../../nemesis/heal.js";
-import { openUndoJournal } from "../../nemesis/index.js";
-import { readProcess } from "../../nemesis/host/processes.js";
 import { readVariable } from "../../nemesis/host/node-processes.js";
+import { readProcess } from "../../nemesis/host/processes.js";
+import { findExecutable, runSystemTool } from "../../nemesis/host/run-program.js";
+import { openUndoJournal } from "../../nemesis/index.js";
+import { explainNoNetem, openSharedDevices, runTc } from "../../nemesis/network/shared-devices.js";
 import { type CommandEvent, watchCommands } from "./commands.js";
 import {
   cleanUpHostDirectory,

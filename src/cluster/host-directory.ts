@@ -6,7 +6,7 @@
 import { lstatSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { heal, type HealResult } from "../../nemesis/heal.js";
+import { type HealResult, heal } from "../../nemesis/heal.js";
 
 /** `LOADER` in `remote-host.ts` creates the directory, and repeats this prefix. */
 const PREFIX = "kvtest-host-";

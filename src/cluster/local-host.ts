@@ -25,9 +25,9 @@ import { HostError } from "../core/usage-error.js";
 import { labelCommand } from "./commands.js";
 import { Guardian } from "./guardian.js";
 import type { LaunchCommand } from "./launch.js";
-import { removeKeysOfRun } from "./private-keys.js";
 import { limitLog } from "./log-limit.js";
 import type { ReadyLine } from "./node-hardware.js";
+import { removeKeysOfRun } from "./private-keys.js";
 import { createReferenceHardware, type ReferenceHardware } from "./reference-hardware.js";
 import { prepareWithoutRoot } from "./without-root.js";
 

@@ -5,12 +5,12 @@ import { mapValues } from "es-toolkit";
 import { replaceFile } from "../../nemesis/host/files.js";
 import {
   type ClusterDefinition,
-  type LaunchCommand,
-  type NodeSpec,
-  type LaunchTemplate,
-  type NodeRole,
-  type NodeDefinition,
   explainDaemonClient,
+  type LaunchCommand,
+  type LaunchTemplate,
+  type NodeDefinition,
+  type NodeRole,
+  type NodeSpec,
 } from "./launch.js";
 
 /** The names of the nodes with these roles. Empty if the definition does not name its nodes. */

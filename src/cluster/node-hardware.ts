@@ -1,6 +1,6 @@
 /** Hardware faults of a node: the clock, the disk and the files of the machine that it runs on. */
 
-import type { UndoJournal, Target } from "../../nemesis/index.js";
+import type { Target, UndoJournal } from "../../nemesis/index.js";
 import type { LaunchCommand } from "./launch.js";
 
 /** The JSON that a program may print on stdout, once it accepts requests. */

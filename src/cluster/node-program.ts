@@ -1,12 +1,12 @@
 /** The interface between a cluster and the program that its nodes run. */
 
-import type { Framing } from "../../nemesis/network/message-faults.js";
 import type { System, Target } from "../../nemesis/index.js";
+import type { Framing } from "../../nemesis/network/message-faults.js";
 import type { Address, Endpoint } from "../core/endpoint.js";
-import type { ClusterDefinition, LaunchCommand, NodeSpec, NodeDefinition } from "./launch.js";
+import type { ClusterDefinition, LaunchCommand, NodeDefinition, NodeSpec } from "./launch.js";
+import type { ExitStatus, NodeLaunch } from "./local-host.js";
 import type { NodeFiles } from "./node-files.js";
 import type { NodeHardware, NodeHardwareOptions, ReadyLine } from "./node-hardware.js";
-import type { ExitStatus, NodeLaunch } from "./local-host.js";
 
 /** The name and listen address of a node whose process is running. */
 export type RunningNode = Address & { readonly name: string };

@@ -1,10 +1,10 @@
 /** Install commands for the system's package manager. */
 
-import type { ClusterDefinition } from "./launch.js";
-import { findMissingPackages, findMissingPrograms } from "./installed-program.js";
 import { existsSync, readFileSync } from "node:fs";
 import { packageFile } from "../../nemesis/host/package-file.js";
 import type { Obstacle } from "../cluster/private-network.js";
+import { findMissingPackages, findMissingPrograms } from "./installed-program.js";
+import type { ClusterDefinition } from "./launch.js";
 
 export type PackageManager = "apt-get" | "dnf" | "apk" | "pacman" | "brew";
 

@@ -10,24 +10,24 @@ import { DRAWN_KINDS, drawFaults } from "../../nemesis/schedule/draw-faults.js";
 import type { FaultParams } from "../../nemesis/schedule/fault-params.js";
 import { NODES_MIN, type PartitionPattern } from "../../nemesis/schedule/grudge.js";
 import { numberOfClient } from "../../nemesis/system.js";
+import type { ResolvedTest } from "../core/resolved-test.js";
 import type { NemesisConfig, TestSpec } from "../core/test-spec.js";
 import { listFaults, type Plan, type Trial } from "../core/trial.js";
 import {
   formatValue,
+  type GivenOptions,
   parseValue,
   readOptions,
   readSettings,
   someOf,
-  type GivenOptions,
 } from "../option.js";
 import type { PlanInput } from "../plan/cast.js";
-import { FAULT_SETTINGS } from "./faults.js";
-import { formatOptions, NEMESIS_OPTIONS, PLAN_OPTIONS, splitSettings } from "./options.js";
-import { describeDraws, listUsualPatterns, findKinds } from "../plan/drawn-faults.js";
+import { describeDraws, findKinds, listUsualPatterns } from "../plan/drawn-faults.js";
 import { createStandardPlan, RANDOM_TRIALS } from "../plan/standard-plan.js";
 import { listTurns } from "../plan/walk.js";
 import { createWrittenPlan, wrapSchedule } from "../plan/written-plan.js";
-import type { ResolvedTest } from "../core/resolved-test.js";
+import { FAULT_SETTINGS } from "./faults.js";
+import { formatOptions, NEMESIS_OPTIONS, PLAN_OPTIONS, splitSettings } from "./options.js";
 
 /**
  * Reads the options about faults, and adds what is wrong with them to `problems`. `actions` are

@@ -1,7 +1,7 @@
 /** Decides what a test expects: what the user asks for, or else what the database promises. */
 
 import { parseConsistencyName } from "../../checker/consistency/models.js";
-import { levelNamed, implies, levelProblems } from "../../checker/isolation/levels.js";
+import { implies, levelNamed, levelProblems } from "../../checker/isolation/levels.js";
 import type { CheckName } from "../../checker/judge.js";
 import { checkerForWorkload } from "../../checker/workload/workload.js";
 import type { ConfiguredDatabase, Promised } from "../core/database.js";

@@ -1,19 +1,19 @@
 /** The kinds of faults as values, their settings, and the options that say how they are drawn. */
 
 import { FAULT_PARAMS } from "../../nemesis/fault.js";
-import { PARTITION_PATTERNS } from "../../nemesis/schedule/grudge.js";
 import type { DrawnKind } from "../../nemesis/schedule/draw-faults.js";
+import { PARTITION_PATTERNS } from "../../nemesis/schedule/grudge.js";
 import { CUT_MODES, DISTRIBUTIONS } from "../../nemesis/system.js";
 import {
-  option,
   type Bounds,
-  timeRange,
-  numberRange,
-  someOf,
-  type Options,
   type Given,
   type Inputs,
+  numberRange,
+  type Options,
+  option,
   readSettings,
+  someOf,
+  timeRange,
 } from "../option.js";
 
 /** The limits of a setting are those of the fault's own field. */

@@ -4,14 +4,14 @@
  */
 
 import { WALK } from "../../checker/run/run-record.js";
-import { PLANNED_KINDS, ROLLING_UPGRADE } from "../plan/scripts.js";
-import { isPromised, chooseExpectedChecks } from "./expected-checks.js";
-import { listWorkloads } from "./resolve-test.js";
-import type { ResolvedTest } from "../core/resolved-test.js";
-import { listWalkKinds } from "../plan/walk.js";
 import type { ConfiguredDatabase } from "../core/database.js";
-import { WORKLOADS } from "../workload/presets.js";
+import type { ResolvedTest } from "../core/resolved-test.js";
 import type { GivenOptions } from "../option.js";
+import { PLANNED_KINDS, ROLLING_UPGRADE } from "../plan/scripts.js";
+import { listWalkKinds } from "../plan/walk.js";
+import { WORKLOADS } from "../workload/presets.js";
+import { chooseExpectedChecks, isPromised } from "./expected-checks.js";
+import { listWorkloads } from "./resolve-test.js";
 
 /** The workloads of a group use the same methods of a client. A gate has the first that it supports. */
 const WORKLOAD_GROUPS = [

@@ -1,21 +1,22 @@
 /** Looks up the names and files in a test. Code in those files is executed. */
 
 import { existsSync } from "node:fs";
-import { resolve, extname, dirname } from "node:path";
+import { dirname, extname, resolve } from "node:path";
 import { omit } from "es-toolkit";
 import * as z from "zod";
-import { invalidValue, formatList } from "../../checker/base/text.js";
-import type { DefinitionSource } from "../database/configure.js";
-import { parseDefinition } from "../database/definition-schema.js";
-import { createDatabase } from "../database/create-database.js";
+import { formatList, invalidValue } from "../../checker/base/text.js";
 import type { Database } from "../core/database.js";
+import type { TestSource } from "../core/resolved-test.js";
 import type { ParseResult } from "../core/test-spec.js";
 import { requireValue } from "../core/usage-error.js";
-import { DATABASES } from "../database/known/catalogue.js";
+import type { DefinitionSource } from "../database/configure.js";
+import { createDatabase } from "../database/create-database.js";
 import type { DatabasePreset } from "../database/definition.js";
-import { findNodeProgram, createMaelstromDatabase } from "../maelstrom/create-database.js";
-import { type Given, findPresetCall } from "../option.js";
-import { REFERENCE, createReference } from "../reference/reference.js";
+import { parseDefinition } from "../database/definition-schema.js";
+import { DATABASES } from "../database/known/catalogue.js";
+import { createMaelstromDatabase, findNodeProgram } from "../maelstrom/create-database.js";
+import { findPresetCall, type Given } from "../option.js";
+import { createReference, REFERENCE } from "../reference/reference.js";
 import {
   HOST_OPTIONS,
   NEMESIS_OPTIONS,
@@ -23,9 +24,8 @@ import {
   splitSettings,
   withOptions,
 } from "./options.js";
-import { readConfigFile, locateIn, findSuiteFile } from "./read-file.js";
-import { type Test, splitTest, isTest } from "./test.js";
-import type { TestSource } from "../core/resolved-test.js";
+import { findSuiteFile, locateIn, readConfigFile } from "./read-file.js";
+import { isTest, splitTest, type Test } from "./test.js";
 
 type Locate = DefinitionSource["locate"];
 

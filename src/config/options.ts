@@ -2,32 +2,32 @@
 
 import { omit } from "es-toolkit";
 import * as z from "zod";
-import { toKebabCase, invalidValue } from "../../checker/base/text.js";
+import { invalidValue, toKebabCase } from "../../checker/base/text.js";
 import type { ConsistencyName } from "../../checker/consistency/models.js";
 import type { LevelName } from "../../checker/isolation/levels.js";
 import type { CheckName } from "../../checker/judge.js";
 import { NODE_NAME } from "../../nemesis/system.js";
-import { NODES_MAX, nameNodes, NAMED_NODES_MAX } from "../core/test-spec.js";
+import type { TestSource } from "../core/resolved-test.js";
+import { NAMED_NODES_MAX, NODES_MAX, nameNodes } from "../core/test-spec.js";
 import {
-  text,
-  list,
-  defineType,
-  integer,
-  option,
-  duration,
-  orWord,
-  decimal,
-  SWITCH,
   choice,
-  type Inputs,
-  type Given,
+  decimal,
+  defineType,
+  duration,
   findOption,
   formatValue,
+  type Given,
   type GivenOptions,
+  type Inputs,
+  integer,
+  list,
+  option,
+  orWord,
+  SWITCH,
+  text,
 } from "../option.js";
 import { REFERENCE_OPTIONS } from "../reference/settings.js";
 import { isFaultSetting } from "./faults.js";
-import type { TestSource } from "../core/resolved-test.js";
 
 type Limit = `${string}${"<" | ">" | "="}${string}` | `converges within ${string}`;
 /** A check, a consistency model, an isolation level, or a limit such as "p99 < 50ms". */

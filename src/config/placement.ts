@@ -2,14 +2,14 @@
  * Reads the options that say where the nodes run, and gives them to the database with its settings.
  */
 
-import { UsageError } from "../core/usage-error.js";
 import { invalidValue, toKebabCase } from "../../checker/base/text.js";
-import type { Placement, Database } from "../core/database.js";
+import type { Database, Placement } from "../core/database.js";
 import { nameNodes } from "../core/test-spec.js";
-import { type Values, readOptions, type Given, formatValue, type GivenOptions } from "../option.js";
+import { UsageError } from "../core/usage-error.js";
+import { formatValue, type Given, type GivenOptions, readOptions, type Values } from "../option.js";
 import { REFERENCE } from "../reference/reference.js";
 import { REFERENCE_OPTIONS } from "../reference/settings.js";
-import { HOST_OPTIONS, CLUSTER_OPTIONS, PLACEMENT_OPTIONS, splitSettings } from "./options.js";
+import { CLUSTER_OPTIONS, HOST_OPTIONS, PLACEMENT_OPTIONS, splitSettings } from "./options.js";
 
 const HOST_NAME = /^[\w][\w.:@%-]*$/;
 

@@ -9,15 +9,15 @@ import { FAULT_PARAMS } from "../../nemesis/fault.js";
 import type { FaultKind } from "../../nemesis/index.js";
 import { explainMissingKind, listSupportedParams } from "../../nemesis/inject/capabilities.js";
 import { DRAWN_KINDS } from "../../nemesis/schedule/draw-faults.js";
-import { type Hazard, HAZARDS } from "../core/database.js";
-import type { TestSpec } from "../core/test-spec.js";
-import { NEMESIS_OPTIONS, splitSettings, mergeOptions } from "./options.js";
-import { PLANNED_KINDS, ROLLING_UPGRADE } from "../plan/scripts.js";
-import { formatValue, type GivenOptions } from "../option.js";
-import { readNemesis, findUnsupportedKinds } from "./choose-plan.js";
-import { chooseExpectedChecks } from "./expected-checks.js";
-import type { PlanInput } from "../plan/cast.js";
+import { HAZARDS, type Hazard } from "../core/database.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
+import type { TestSpec } from "../core/test-spec.js";
+import { formatValue, type GivenOptions } from "../option.js";
+import type { PlanInput } from "../plan/cast.js";
+import { PLANNED_KINDS, ROLLING_UPGRADE } from "../plan/scripts.js";
+import { findUnsupportedKinds, readNemesis } from "./choose-plan.js";
+import { chooseExpectedChecks } from "./expected-checks.js";
+import { mergeOptions, NEMESIS_OPTIONS, splitSettings } from "./options.js";
 
 /**
  * The faults of each hazard. A hazard is something that a correct database need not survive. It

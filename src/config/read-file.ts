@@ -5,9 +5,9 @@ import { extname, join } from "node:path";
 import { isNode, LineCounter } from "yaml";
 import { errorMessage } from "../../checker/base/text.js";
 import { parseYaml } from "../../nemesis/schedule/parse-yaml.js";
-import { importUserModule } from "../core/user-module.js";
 import { readInput } from "../core/inputs.js";
 import { hideSecrets } from "../core/secrets.js";
+import { importUserModule } from "../core/user-module.js";
 
 /** The names that the file of a suite can have, in the order of precedence. */
 export const SUITE_FILES = [

@@ -4,17 +4,17 @@
  */
 
 import { resolve } from "node:path";
-import { PLAIN_VALUE } from "../database/configure.js";
 import { quoteArgument } from "../core/quote-argument.js";
+import type { ResolvedTest, TestSource } from "../core/resolved-test.js";
 import { HIDDEN } from "../core/secrets.js";
-import type { ParseResult, RunConfig, TestSpec, SuiteTestReference } from "../core/test-spec.js";
-import { formatValue, type GivenOptions } from "../option.js";
+import type { ParseResult, RunConfig, SuiteTestReference, TestSpec } from "../core/test-spec.js";
+import { PLAIN_VALUE } from "../database/configure.js";
 import { readConfig, readTrials } from "../directory/run-directory.js";
+import { formatValue, type GivenOptions } from "../option.js";
 import { isBuiltIn, loadDatabase, refuse } from "./load.js";
+import { withOptions } from "./options.js";
 import { hasOwnCode, restoreTest } from "./resolve-test.js";
 import { loadSuite } from "./suite.js";
-import type { TestSource, ResolvedTest } from "../core/resolved-test.js";
-import { withOptions } from "./options.js";
 
 /** What a run directory says about its test. */
 type Recording = Pick<ResolvedTest, "test" | "written"> & Pick<RunConfig, "suite">;

@@ -4,33 +4,33 @@
  */
 
 import { randomInt } from "node:crypto";
-import { invalidValue, formatList } from "../../checker/base/text.js";
+import { formatList, invalidValue } from "../../checker/base/text.js";
 import { CHECK_NAMES } from "../../checker/judge.js";
-import type { ConfiguredDatabase, Placement, DatabaseSupport } from "../core/database.js";
+import type { ConfiguredDatabase, DatabaseSupport, Placement } from "../core/database.js";
+import type { ResolvedTest, TestSource } from "../core/resolved-test.js";
 import { isRegister, type ParseResult, type TestSpec } from "../core/test-spec.js";
-import { type Trial, estimateDuration } from "../core/trial.js";
+import { estimateDuration, type Trial } from "../core/trial.js";
 import { requireValue } from "../core/usage-error.js";
-import { readOptions, readSettings, type Given, parseValue, choice } from "../option.js";
+import { choice, type Given, parseValue, readOptions, readSettings } from "../option.js";
+import type { PlanInput } from "../plan/cast.js";
+import { createStandardPlan } from "../plan/standard-plan.js";
+import { limitTime } from "../plan/written-plan.js";
 import { WORKLOADS } from "../workload/presets.js";
-import { type Workload, listMethods } from "../workload/workload.js";
+import { listMethods, type Workload } from "../workload/workload.js";
+import { findPlanProblems, listFaultNames, readNemesis } from "./choose-plan.js";
 import { chooseExpectedChecks } from "./expected-checks.js";
 import { readWrittenTrials } from "./faults-file.js";
 import {
-  mergeOptions,
-  normalizeOptions,
   CLUSTER_OPTIONS,
   LOAD_OPTIONS,
+  mergeOptions,
+  normalizeOptions,
   splitSettings,
   WORKLOAD_PREFIX,
   withOptions,
 } from "./options.js";
-import { readPlacement, readDatabaseSettings } from "./placement.js";
-import { chooseFaultsOfPlan, type FaultChoice, chooseAllFaults } from "./possible-faults.js";
-import { findPlanProblems, listFaultNames, readNemesis } from "./choose-plan.js";
-import { createStandardPlan } from "../plan/standard-plan.js";
-import type { PlanInput } from "../plan/cast.js";
-import { limitTime } from "../plan/written-plan.js";
-import type { ResolvedTest, TestSource } from "../core/resolved-test.js";
+import { readDatabaseSettings, readPlacement } from "./placement.js";
+import { chooseAllFaults, chooseFaultsOfPlan, type FaultChoice } from "./possible-faults.js";
 
 /** Resolves a test. `freshSeed` is used if the test has no seed of its own. */
 export function resolveTest(

@@ -2,23 +2,23 @@
  * A suite is a list of tests with shared defaults. All its problems are reported with their lines.
  */
 
-import { basename, extname, resolve, dirname } from "node:path";
+import { basename, dirname, extname, resolve } from "node:path";
 import { omit } from "es-toolkit";
 import * as z from "zod";
 import { parseExpectation } from "../core/expectation.js";
 import type { Parsed } from "../core/fields.js";
 import { quoteArgument } from "../core/quote-argument.js";
+import type { Origin, ResolvedTest, TestSource } from "../core/resolved-test.js";
 import type { SuiteTestReference } from "../core/test-spec.js";
 import { requireValue, UsageError } from "../core/usage-error.js";
 import type { Given } from "../option.js";
 import { REFERENCE } from "../reference/reference.js";
-import { loadDatabase, addParts, isSingleTest } from "./load.js";
-import { type Expect, mergeOptions, PLAN_OPTIONS, withOptions } from "./options.js";
-import { resolveTest } from "./resolve-test.js";
-import { findSuiteFile, SUITE_FILES, readConfigFile, locateIn } from "./read-file.js";
-import { type Test, splitTest } from "./test.js";
-import type { Origin, ResolvedTest, TestSource } from "../core/resolved-test.js";
 import { listFurtherTests } from "./further-tests.js";
+import { addParts, isSingleTest, loadDatabase } from "./load.js";
+import { type Expect, mergeOptions, PLAN_OPTIONS, withOptions } from "./options.js";
+import { findSuiteFile, locateIn, readConfigFile, SUITE_FILES } from "./read-file.js";
+import { resolveTest } from "./resolve-test.js";
+import { splitTest, type Test } from "./test.js";
 
 const UNKNOWN_POLICIES = ["fail", "retry", "pass"] as const;
 type UnknownPolicy = (typeof UNKNOWN_POLICIES)[number];

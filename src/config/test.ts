@@ -8,20 +8,20 @@ import { toKebabCase } from "../../checker/base/text.js";
 import type { Checker } from "../../checker/judge.js";
 import type { DrawnKind } from "../../nemesis/schedule/draw-faults.js";
 import { NODE_NAME } from "../../nemesis/system.js";
+import type { TestSource } from "../core/resolved-test.js";
 import type { DatabaseDefinition } from "../database/definition.js";
 import { findPresetCall, formatValue } from "../option.js";
+import type { ReferenceStore } from "../reference/reference.js";
 import type { Workload } from "../workload/workload.js";
 import type { FaultSource } from "./faults.js";
-import { type TestOptions, WORKLOAD_PREFIX, normalizeOptions, mergeOptions } from "./options.js";
-import type { TestSource } from "../core/resolved-test.js";
 import type {
-  WorkloadName,
-  SettingsOf,
-  DatabaseName,
   CheckedName,
   CheckedSchedule,
+  DatabaseName,
+  SettingsOf,
+  WorkloadName,
 } from "./names.js";
-import type { ReferenceStore } from "../reference/reference.js";
+import { mergeOptions, normalizeOptions, type TestOptions, WORKLOAD_PREFIX } from "./options.js";
 
 /**
  * Everything about one test. Pass it to `runTest`, or export it from a file and name that with

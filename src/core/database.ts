@@ -3,19 +3,19 @@
  * implement this.
  */
 
-import type { AbsentNodes } from "../../nemesis/absent-nodes.js";
 import * as z from "zod";
 import type { CheckName } from "../../checker/judge.js";
-import type { DataCoverage, NodeExit, Failover } from "../../checker/run/run-record.js";
+import type { DataCoverage, Failover, NodeExit } from "../../checker/run/run-record.js";
+import type { AbsentNodes } from "../../nemesis/absent-nodes.js";
 import { FAULT_KINDS } from "../../nemesis/fault.js";
 import type { FaultSupport, Target, UndoJournal } from "../../nemesis/index.js";
 import type { Given } from "../option.js";
-import type { Workload, TxnMapping } from "../workload/workload.js";
+import type { TxnMapping, Workload } from "../workload/workload.js";
 import type { Client, Completion, Exchange } from "./client.js";
 import type { Parsed } from "./fields.js";
 import type { Guarantees } from "./guarantees.js";
-import type { NetworkKind } from "./network.js";
 import type { Log } from "./log.js";
+import type { NetworkKind } from "./network.js";
 import type { Learned, RunObserver } from "./observer.js";
 import type { TestCluster } from "./test-cluster.js";
 import type { DatabaseInfo, TestSpec } from "./test-spec.js";

@@ -9,9 +9,9 @@
 import type { Json } from "../../checker/base/json.js";
 import { formatCount } from "../../checker/base/text.js";
 import {
-  findEdgeCase,
-  type EdgeCase,
   EDGE_CASES,
+  type EdgeCase,
+  findEdgeCase,
   isUnexpectedReply,
 } from "../../checker/edge-cases.js";
 import { hideSecrets } from "./secrets.js";

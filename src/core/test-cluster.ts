@@ -1,8 +1,8 @@
 /** The cluster that a run tests: real processes on this machine, or a simulation on one thread. */
 
+import type { FileFindings, NodeExit } from "../../checker/run/run-record.js";
 import type { Links, System, Time } from "../../nemesis/index.js";
 import type { Address } from "./endpoint.js";
-import type { FileFindings, NodeExit } from "../../checker/run/run-record.js";
 
 export interface TestCluster {
   readonly nodes: readonly { readonly name: string }[];

@@ -15,7 +15,7 @@ import { type CheckableWorkload, WORKLOAD_CHECKERS } from "../../checker/workloa
 import { FAULT_PARAMS } from "../../nemesis/fault.js";
 import type { FaultParams, Values } from "../../nemesis/schedule/fault-params.js";
 import { PARTITION_PATTERNS } from "../../nemesis/schedule/grudge.js";
-import { CLIENTS, nameClient, NODE_NAME } from "../../nemesis/system.js";
+import { CLIENTS, NODE_NAME, nameClient } from "../../nemesis/system.js";
 import { parseExpectation } from "./expectation.js";
 import { NETWORKS } from "./network.js";
 import { DAY_MS } from "./trial.js";

@@ -4,14 +4,14 @@
  */
 
 import * as z from "zod";
+import type { Outage } from "../../checker/run/outages.js";
 import type { Baseline, Failover, Remark } from "../../checker/run/run-record.js";
+import { SITUATION_IDS } from "../../checker/run/situations.js";
 import { type FaultKind, listClients, type TimedFault, TRIGGERS } from "../../nemesis/fault.js";
 import { oneOf } from "../../nemesis/schedule/fault-params.js";
 import { describeFault } from "../../nemesis/schedule/validate-schedule.js";
 import { CLIENTS } from "../../nemesis/system.js";
-import { SITUATION_IDS } from "../../checker/run/situations.js";
 import { REQUEST_KINDS } from "../workload/generator.js";
-import type { Outage } from "../../checker/run/outages.js";
 
 export const DAY_MS = 86_400_000;
 const NUMBER = "a positive number";

@@ -7,16 +7,23 @@
  */
 
 import { isObject } from "../../checker/base/json.js";
+import { isReadOnlyTxn, type MicroOp } from "../../checker/base/micro-op.js";
 import { errorMessage } from "../../checker/base/text.js";
 import type { Json } from "../../checker/history/event.js";
+import { completionTypeOf, type ErrorName } from "../../checker/history/outcome.js";
 import { effectsOf } from "../../checker/run/tested.js";
 import { REAL_TIME, type Time } from "../../nemesis/time.js";
 import { sleep } from "../../nemesis/timeout.js";
 import type { Client, Completion, Exchange } from "../core/client.js";
+import { Encoding } from "../core/encoding.js";
+import { runForeignCode, runOwnCode } from "../core/foreign-code.js";
 import { isNestedTooDeeply, NESTING_MAX } from "../core/nesting.js";
-import { type ErrorName, completionTypeOf } from "../../checker/history/outcome.js";
 import { hideSecrets } from "../core/secrets.js";
-import { checkResult, ClientMistake, requireWaiting } from "./client-mistakes.js";
+import type { Invocation } from "../workload/generator.js";
+import type { JobRequest } from "../workload/jobs.js";
+import type { LockRequest } from "../workload/lock.js";
+import type { OperationKinds, TxnMapping } from "../workload/workload.js";
+import { ClientMistake, checkResult, requireWaiting } from "./client-mistakes.js";
 import {
   type CustomOperation,
   type DatabaseClient,
@@ -24,14 +31,7 @@ import {
   type LogEntry,
   type OperationOptions,
 } from "./database-client.js";
-import { Encoding } from "../core/encoding.js";
-import { runForeignCode, runOwnCode } from "../core/foreign-code.js";
 import type { HeldLocks } from "./held-locks.js";
-import type { Invocation } from "../workload/generator.js";
-import type { JobRequest } from "../workload/jobs.js";
-import type { LockRequest } from "../workload/lock.js";
-import { isReadOnlyTxn, type MicroOp } from "../../checker/base/micro-op.js";
-import type { OperationKinds, TxnMapping } from "../workload/workload.js";
 
 export interface AdapterClientOptions {
   /** The only node that this client sends operations to. */

@@ -16,8 +16,8 @@ import {
   type AfterStart,
   type ClusterDefinition,
   type LaunchCommand,
-  type NodeSpec,
   type LaunchTemplate,
+  type NodeSpec,
 } from "../cluster/launch.js";
 import { fillLaunchTemplate, resolveNode } from "../cluster/node-definition.js";
 import { shorten } from "../core/exchange-text.js";

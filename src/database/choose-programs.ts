@@ -3,13 +3,13 @@
  * (`--db-bin`), or of a container image (`--db-image`).
  */
 
-import { existsSync, readdirSync, statSync, mkdtempSync, rmSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, rmSync, statSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join, resolve } from "node:path";
 import { mapValues } from "es-toolkit";
 import { invalidValue } from "../../checker/base/text.js";
 import { findExecutable } from "../../nemesis/host/run-program.js";
-import type { NodeSpec, LaunchCommand } from "../cluster/launch.js";
+import { prepareContainers } from "../cluster/container/container.js";
 import {
   buildImage,
   type ContainerImage,
@@ -18,16 +18,16 @@ import {
   listImageFolders,
   openImage,
 } from "../cluster/container/container-image.js";
-import { prepareContainers } from "../cluster/container/container.js";
 import { locateDockerfile } from "../cluster/container/dockerfile.js";
-import type { DatabaseDefinition } from "./definition.js";
 import {
   chooseImageUser,
   findProgram,
   findProgramsWith,
   ProgramError,
 } from "../cluster/installed-program.js";
+import type { LaunchCommand, NodeSpec } from "../cluster/launch.js";
 import { hasContainers, resolveLaunchCommand } from "../cluster/node-definition.js";
+import type { DatabaseDefinition } from "./definition.js";
 import { describePrevious } from "./node-definitions.js";
 
 export interface ChosenPrograms {

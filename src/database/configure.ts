@@ -12,18 +12,18 @@ import {
   type ExternalHardware,
 } from "../cluster/fault-support.js";
 import { NODE_ACTIONS } from "../cluster/launch.js";
-import type { Placement, ConfiguredDatabase, DatabaseSupport, Promised } from "../core/database.js";
+import { hasContainers, listNodes, resolveNode } from "../cluster/node-definition.js";
+import type { ConfiguredDatabase, DatabaseSupport, Placement, Promised } from "../core/database.js";
 import { addSecrets, HIDDEN, hideSecrets, isSecretName, showValues } from "../core/secrets.js";
-import { nameNodes, NODES_MAX, type TestSpec } from "../core/test-spec.js";
+import { NODES_MAX, nameNodes, type TestSpec } from "../core/test-spec.js";
+import { choice, formatValue, type Given, integer, parseValue, readSettings } from "../option.js";
+import { listActions } from "./actions.js";
 import {
   type DatabaseDefinition,
   type DatabasePreset,
   isLeaderFoundByWrites,
   listOperations,
 } from "./definition.js";
-import { listNodes, resolveNode, hasContainers } from "../cluster/node-definition.js";
-import { type Given, readSettings, formatValue, parseValue, integer, choice } from "../option.js";
-import { listActions } from "./actions.js";
 import { parseDefinition } from "./definition-schema.js";
 import { expandDefinition, findNodeProblems, needsNamespaces } from "./node-definitions.js";
 import { addressesNode, canDumpNodes } from "./routing.js";

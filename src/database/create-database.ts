@@ -9,66 +9,66 @@
 
 import { rmSync } from "node:fs";
 import { join } from "node:path";
+import { EDGE_CASE_NAMES, type EdgeCaseName, LARGE_VALUES } from "../../checker/edge-cases.js";
 import { DUMP } from "../../checker/history/operation.js";
 import type { DataCoverage, NodeExit, Remark } from "../../checker/run/run-record.js";
-import { EDGE_CASE_NAMES, type EdgeCaseName, LARGE_VALUES } from "../../checker/edge-cases.js";
 import { describePlacement } from "../cluster/cluster.js";
+import { ProgramError, readVersion } from "../cluster/installed-program.js";
 import { READ_ONLY } from "../cluster/node-files.js";
 import { listMissing } from "../cluster/packages.js";
 import type {
   Choices,
   ClusterClients,
+  ConfiguredDatabase,
   Database,
   StartContext,
   StartedDatabase,
-  ConfiguredDatabase,
 } from "../core/database.js";
-import { guaranteeAll, type Guarantees } from "../core/guarantees.js";
-import { isRegister, needsSessions } from "../core/test-spec.js";
-import { isDiskFull } from "../directory/full-disk.js";
-import { UsageError } from "../core/usage-error.js";
+import { Encoding } from "../core/encoding.js";
+import { type Guarantees, guaranteeAll } from "../core/guarantees.js";
 import { recordInput } from "../core/inputs.js";
-import {
-  createDatabaseClient,
-  type DatabaseDefinition,
-  hasOwnClient,
-  listOperations,
-} from "./definition.js";
-import { readVersion, ProgramError } from "../cluster/installed-program.js";
+import { hideSecrets } from "../core/secrets.js";
+import { isRegister, needsSessions } from "../core/test-spec.js";
+import { UsageError } from "../core/usage-error.js";
+import { isDiskFull } from "../directory/full-disk.js";
+import { toMilliseconds } from "../option.js";
+import { PROBE_PREFIX } from "../run/prober.js";
 import { findCommandProblems, listActionSteps } from "./actions.js";
 import { AdapterClient } from "./adapter-client.js";
 import { AttachedCluster, removeOwnKeys } from "./attached-cluster.js";
-import { PROBE_PREFIX } from "../run/prober.js";
-import { Encoding } from "../core/encoding.js";
-import { checkDefinition } from "./smoke-test/check-definition.js";
-import { findEndpoint, listEndpoints, type ReachableCluster } from "./reachable-cluster.js";
-import type { TriedEdgeCases } from "./smoke-test/survey.js";
 import {
   type ChosenPrograms,
   choosePrograms,
   exportChoices,
   listProgramFiles,
 } from "./choose-programs.js";
-import { confirmRefusals } from "./refusals.js";
-import { openFiles, startExternalCluster } from "./start-cluster.js";
 import {
+  applySettings,
   type ChosenDatabase,
   type DefinitionSource,
-  applySettings,
-  placeNodes,
   describeDefinitionSupport,
   describePromises,
+  placeNodes,
 } from "./configure.js";
+import {
+  createDatabaseClient,
+  type DatabaseDefinition,
+  hasOwnClient,
+  listOperations,
+} from "./definition.js";
 import { HeldLocks } from "./held-locks.js";
 import { ClientProcesses } from "./program-client.js";
 import { ProgramPools } from "./program-pool.js";
-import { routeClients, forgetUnaddressedNodes } from "./routing.js";
+import { findEndpoint, listEndpoints, type ReachableCluster } from "./reachable-cluster.js";
+import { confirmRefusals } from "./refusals.js";
+import { ReplyForms } from "./reply-forms.js";
+import { forgetUnaddressedNodes, routeClients } from "./routing.js";
+import { checkDefinition } from "./smoke-test/check-definition.js";
+import type { TriedEdgeCases } from "./smoke-test/survey.js";
+import { openFiles, startExternalCluster } from "./start-cluster.js";
+import { addSubscribers } from "./subscribers.js";
 import { findTemplates } from "./templates/protocols.js";
 import { lacksAddress } from "./templates/shell.js";
-import { addSubscribers } from "./subscribers.js";
-import { hideSecrets } from "../core/secrets.js";
-import { toMilliseconds } from "../option.js";
-import { ReplyForms } from "./reply-forms.js";
 
 export function createDatabase(source: DefinitionSource, name: string): Database {
   const options = typeof source.definition === "function" ? source.definition.options : {};

@@ -1,9 +1,9 @@
 /** The interface that a client of an external database implements. */
 
-import type { Json } from "../../checker/history/event.js";
-import type { Exchange } from "../core/client.js";
-import type { ERRORS } from "../../checker/history/outcome.js";
 import type { MicroOp } from "../../checker/base/micro-op.js";
+import type { Json } from "../../checker/history/event.js";
+import type { ERRORS } from "../../checker/history/outcome.js";
+import type { Exchange } from "../core/client.js";
 
 /** Passed to every operation. */
 export interface OperationOptions {

@@ -11,35 +11,35 @@ import { ALLOW_MORE_TIME } from "../cluster/explain-not-ready.js";
 import { openExternalHardware } from "../cluster/external-hardware.js";
 import { findFreePorts } from "../cluster/free-ports.js";
 import type { NodeSpec, ReadyCheck } from "../cluster/launch.js";
-import type { NodeFiles } from "../cluster/node-files.js";
-import type { NodeProgram, RunningNode } from "../cluster/node-program.js";
 import { NodeStartError } from "../cluster/node.js";
-import { OWN_PREFIX } from "../core/client.js";
-import type { Address, Endpoint } from "../core/endpoint.js";
-import type { Log } from "../core/log.js";
-import { addSecrets, hideSecrets } from "../core/secrets.js";
-import { createActions } from "./actions.js";
-import { runAfterStart } from "./after-start.js";
-import {
-  type DatabaseDefinition,
-  type Membership,
-  type NamedAddress,
-  hasOwnClient,
-  isLeaderFoundByWrites,
-} from "./definition.js";
-import { runForeignCode, runOwnCode } from "../core/foreign-code.js";
-import { createTemplateClient } from "./templates/template-client.js";
-import { findTemplates } from "./templates/protocols.js";
 import {
   hasContainers,
   listNodes,
   resolveLaunchCommand,
   resolveNode,
 } from "../cluster/node-definition.js";
+import type { NodeFiles } from "../cluster/node-files.js";
+import type { NodeProgram, RunningNode } from "../cluster/node-program.js";
+import { OWN_PREFIX } from "../core/client.js";
+import type { Address, Endpoint } from "../core/endpoint.js";
+import { runForeignCode, runOwnCode } from "../core/foreign-code.js";
+import type { Log } from "../core/log.js";
+import { addSecrets, hideSecrets } from "../core/secrets.js";
+import { toMilliseconds } from "../option.js";
+import { createActions } from "./actions.js";
+import { runAfterStart } from "./after-start.js";
+import {
+  type DatabaseDefinition,
+  hasOwnClient,
+  isLeaderFoundByWrites,
+  type Membership,
+  type NamedAddress,
+} from "./definition.js";
 import { describePrevious } from "./node-definitions.js";
 import { compileProbes } from "./templates/probe.js";
+import { findTemplates } from "./templates/protocols.js";
+import { createTemplateClient } from "./templates/template-client.js";
 import { openSocket, type TlsSettings } from "./tls.js";
-import { toMilliseconds } from "../option.js";
 
 const READY_TIMEOUT_MS = 15_000;
 const FORMED_REQUEST_TIMEOUT_MS = 3_000;

@@ -21,7 +21,7 @@ import { WORKLOADS } from "../workload/presets.js";
 import { actionsSchema } from "./actions.js";
 import type { ClientWith } from "./database-client.js";
 import { type ClientProgram, clientProgram } from "./program-client.js";
-import { PROTOCOL_NAMES, templateFields, type TemplateFields } from "./templates/protocols.js";
+import { PROTOCOL_NAMES, type TemplateFields, templateFields } from "./templates/protocols.js";
 import { tlsSettings } from "./tls.js";
 
 const model = z

@@ -5,18 +5,30 @@
  */
 
 import type { Endpoint } from "../core/endpoint.js";
-import { type Options, type Preset, type Values, createPreset } from "../option.js";
+import { createPreset, type Options, type Preset, type Values } from "../option.js";
 import { ClientMistake } from "./client-mistakes.js";
 import { type DatabaseClient, fillTemplate } from "./database-client.js";
 import type { DatabaseDefinition } from "./definition-schema.js";
-import { createTemplateClient, type FindEndpoint } from "./templates/template-client.js";
-import { findTemplates } from "./templates/protocols.js";
-import { type ClientFiles, OPERATIONS } from "./templates/template.js";
-import type { TlsSettings } from "./tls.js";
-import { decodeValues, WrittenValues } from "./written-values.js";
 import { type ClientProgram, createProgramClient, type ProgramContext } from "./program-client.js";
 import type { ReplyForms } from "./reply-forms.js";
+import { findTemplates } from "./templates/protocols.js";
+import { type ClientFiles, OPERATIONS } from "./templates/template.js";
+import { createTemplateClient, type FindEndpoint } from "./templates/template-client.js";
+import type { TlsSettings } from "./tls.js";
+import { decodeValues, WrittenValues } from "./written-values.js";
 
+export type { HardwareFaultConfig, Probe } from "../cluster/launch.js";
+export {
+  type ChangeBatch,
+  type DatabaseClient,
+  DefiniteError,
+  type DefiniteErrorName,
+  type LockOptions,
+  type LogEntry,
+  type LossSignal,
+  type OperationOptions,
+  type WatchOptions,
+} from "./database-client.js";
 export type {
   AttachConfig,
   DatabaseDefinition,
@@ -25,22 +37,9 @@ export type {
   PreviousVersion,
   Promises,
 } from "./definition-schema.js";
-export type { HardwareFaultConfig, Probe } from "../cluster/launch.js";
-export type { ClientProgram, TlsSettings };
-
-export {
-  type ChangeBatch,
-  type LockOptions,
-  type LogEntry,
-  type LossSignal,
-  type WatchOptions,
-  type OperationOptions,
-  type DatabaseClient,
-  DefiniteError,
-  type DefiniteErrorName,
-} from "./database-client.js";
-export { fillTemplate };
 export { applySteps, runSteps, type TransactionAccess } from "./run-steps.js";
+export type { ClientProgram, TlsSettings };
+export { fillTemplate };
 
 /**
  * A definition that depends on settings, which `--set name=value` changes. Call it with settings to

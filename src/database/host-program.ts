@@ -3,9 +3,9 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync } from "node:fs";
 import { join } from "node:path";
 import { listOwnFiles } from "../../nemesis/host/files.js";
-import { createPlainHardware } from "../cluster/node-hardware.js";
 import { WORKING_DIRECTORY } from "../cluster/host-directory.js";
 import { OWN_PORT_BASE } from "../cluster/network.js";
+import { createPlainHardware } from "../cluster/node-hardware.js";
 import type { NodeProgram } from "../cluster/node-program.js";
 import type { RemoteHost } from "../cluster/remote-host.js";
 

@@ -11,15 +11,11 @@ import { mapValues } from "es-toolkit";
 import { errorMessage, invalidValue } from "../../checker/base/text.js";
 import { isFolder, isOpen } from "../../nemesis/host/file-boundary.js";
 import {
-  type NodeSpec,
   type LaunchTemplate,
   type NodeDefinition,
+  type NodeSpec,
   RESERVED,
 } from "../cluster/launch.js";
-import { addSecrets, declareSecrets, showValues } from "../core/secrets.js";
-import type { ParseResult } from "../core/test-spec.js";
-import { readInput } from "../core/inputs.js";
-import type { DatabaseDefinition } from "./definition.js";
 import {
   fillLaunchTemplate,
   hasContainers,
@@ -27,9 +23,13 @@ import {
   mergeNodes,
   resolveNode,
 } from "../cluster/node-definition.js";
+import { readInput } from "../core/inputs.js";
+import { addSecrets, declareSecrets, showValues } from "../core/secrets.js";
+import type { ParseResult } from "../core/test-spec.js";
 import { listActionSteps } from "./actions.js";
 import { ANY_NODE, toLaunchTemplate } from "./after-start.js";
 import { translateCompose } from "./compose/compose.js";
+import type { DatabaseDefinition } from "./definition.js";
 import type { HttpRequest } from "./templates/http.js";
 import { findTemplates } from "./templates/protocols.js";
 import { OPERATIONS } from "./templates/template.js";

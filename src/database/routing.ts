@@ -5,20 +5,20 @@
  * requests with probes: reads and writes of its own keys, outside of the history.
  */
 
+import { isReadOnlyTxn } from "../../checker/base/micro-op.js";
+import type { ErrorName } from "../../checker/history/outcome.js";
 import { listKinds } from "../../checker/run/services.js";
 import { effectsOf } from "../../checker/run/tested.js";
 import type { AbsentNodes } from "../../nemesis/absent-nodes.js";
 import type { Time } from "../../nemesis/time.js";
 import { type Client, type Completion, overrideClient, UNKNOWN_NODE } from "../core/client.js";
 import type { ClusterClients } from "../core/database.js";
-import type { ErrorName } from "../../checker/history/outcome.js";
 import type { TestSpec } from "../core/test-spec.js";
-import type { TxnMapping } from "../workload/workload.js";
-import { type DatabaseDefinition, listOperations } from "./definition.js";
 import { PROBE_PREFIX } from "../run/prober.js";
 import type { Invocation } from "../workload/generator.js";
 import { microOpMapping } from "../workload/micro-ops.js";
-import { isReadOnlyTxn } from "../../checker/base/micro-op.js";
+import type { TxnMapping } from "../workload/workload.js";
+import { type DatabaseDefinition, listOperations } from "./definition.js";
 import { OPERATIONS } from "./templates/template.js";
 
 interface Outage extends AbsentNodes {

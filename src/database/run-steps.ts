@@ -1,7 +1,7 @@
 /** Executes the steps of transactions, for databases that have only reads and writes. */
 
-import type { Json } from "../../checker/history/event.js";
 import { type MicroOp, runMicroOp, runMicroOps } from "../../checker/base/micro-op.js";
+import type { Json } from "../../checker/history/event.js";
 import { DefiniteError } from "./database-client.js";
 
 /**

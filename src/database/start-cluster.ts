@@ -1,17 +1,17 @@
 /** Starts the nodes of a definition. */
 
-import type { Address } from "../core/endpoint.js";
-import type { DatabaseDefinition } from "./definition.js";
+import { Cluster, type ClusterOptions, listHosts } from "../cluster/cluster.js";
+import { NodeStartError, SlowStart } from "../cluster/node.js";
 import { hasContainers, listNodes as listByRole } from "../cluster/node-definition.js";
 import { NodeFiles, type NodeFilesOptions, VOLUME } from "../cluster/node-files.js";
-import { NodeStartError, SlowStart } from "../cluster/node.js";
+import type { Address } from "../core/endpoint.js";
 import { isDiskFull } from "../directory/full-disk.js";
 import { listLogs, readEnd } from "../directory/node-logs.js";
-import type { ReachableCluster } from "./reachable-cluster.js";
 import { listActionSteps } from "./actions.js";
+import type { DatabaseDefinition } from "./definition.js";
 import { createExternalProgram } from "./definition-program.js";
 import { createHostProgram } from "./host-program.js";
-import { Cluster, type ClusterOptions, listHosts } from "../cluster/cluster.js";
+import type { ReachableCluster } from "./reachable-cluster.js";
 
 const UNKNOWN_ADDRESS: Address = { host: "127.0.0.1", port: 0 };
 

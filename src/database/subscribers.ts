@@ -9,11 +9,11 @@ import type { Time } from "../../nemesis/time.js";
 import { sleep } from "../../nemesis/timeout.js";
 import type { Completion } from "../core/client.js";
 import type { ClusterClients } from "../core/database.js";
-import { type DatabaseClient, DefiniteError } from "./database-client.js";
 import { runForeignCode } from "../core/foreign-code.js";
 import type { Invocation } from "../workload/generator.js";
 import { WATCHED_PREFIX, type WatchRequest } from "../workload/watch.js";
 import { awaitConnected, describeError, requireJson, TimedOut } from "./adapter-client.js";
+import { type DatabaseClient, DefiniteError } from "./database-client.js";
 
 interface SubscriberOptions {
   readonly open: (node: string) => DatabaseClient;

@@ -4,15 +4,15 @@
  */
 
 import { isArray, isObject, type Json, parseData } from "../../checker/base/json.js";
-import type { DatabaseClient } from "./database-client.js";
-import type { ReplyForms } from "./reply-forms.js";
 import {
   isUnexpectedReply,
-  type UnexpectedReply,
   shortenFiller,
+  type UnexpectedReply,
 } from "../../checker/edge-cases.js";
 import { shorten } from "../core/exchange-text.js";
 import { hideSecrets } from "../core/secrets.js";
+import type { DatabaseClient } from "./database-client.js";
+import type { ReplyForms } from "./reply-forms.js";
 
 /** Parses a string that holds JSON. Any other value is returned as it is. */
 export const decodeText = (value: Json): Json =>

@@ -1,18 +1,18 @@
 /** What was in effect when a violation was seen. That need not be what the defect needs. */
 
-import { sameJson, isArray } from "../../checker/base/json.js";
+import { isArray, sameJson } from "../../checker/base/json.js";
 import { addTo } from "../../checker/base/lists.js";
 import { formatList } from "../../checker/base/text.js";
 import type { History, Operation } from "../../checker/history/operation.js";
 import { valueWritten } from "../../checker/model/register.js";
+import { fieldsOf } from "../../checker/run/run-record.js";
 import { nodePhrase, type Phrase, type Sentence, sentenceText } from "../../checker/sentence.js";
 import type { Miss } from "../../checker/staleness/misses.js";
+import { readCutLinks, readTargets } from "../../nemesis/absent-nodes.js";
 import type { RecordedMessage } from "../core/message.js";
 import { formatDuration } from "./format.js";
-import type { RecordedFault } from "./spans.js";
 import { findDelivery } from "./messages.js";
-import { readCutLinks, readTargets } from "../../nemesis/absent-nodes.js";
-import { fieldsOf } from "../../checker/run/run-record.js";
+import type { RecordedFault } from "./spans.js";
 
 /** What is known about a run: its operations, faults and messages. */
 export interface Recording {

@@ -9,7 +9,7 @@ import type { ShownEdge, ShownTransaction } from "../../checker/isolation/detail
 import { describeVerdict, isEvidence, type RunVerdict } from "../../checker/judge.js";
 import { isPredicateStep } from "../../checker/model/signatures.js";
 import { joinSentences, sentenceText } from "../../checker/sentence.js";
-import { capitalize, formatOperation, truncate, escapeInvisible } from "./format.js";
+import { capitalize, escapeInvisible, formatOperation, truncate } from "./format.js";
 import type { StoryStep } from "./story.js";
 import { explainTable, listTableCells, type TrialTable } from "./trial-table.js";
 import type { IllustratedViolation, Picture, Violation } from "./violations.js";

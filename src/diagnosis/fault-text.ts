@@ -2,11 +2,11 @@
  * Describes faults as text: as planned, as recorded, and with the evidence that they took effect.
  */
 
-import { type Json, type JsonObject, isObject } from "../../checker/base/json.js";
+import { isObject, type Json, type JsonObject } from "../../checker/base/json.js";
 import { formatCount } from "../../checker/base/text.js";
-import { definitionOf, type Fault, FAULT_KINDS, listClients } from "../../nemesis/fault.js";
+import { definitionOf, FAULT_KINDS, type Fault, listClients } from "../../nemesis/fault.js";
 import { FAULT } from "../../nemesis/schedule/validate-schedule.js";
-import { formatNumber, truncate, formatList, formatJson } from "./format.js";
+import { formatJson, formatList, formatNumber, truncate } from "./format.js";
 
 // Records come from a file, so the length of what is shown of them is limited, in characters.
 const RECORD_LENGTH_MAX = 600;

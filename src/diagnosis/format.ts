@@ -1,6 +1,6 @@
 /** Formats numbers, times, values and operations consistently for the report. */
 
-import { labelByActor } from "../../checker/counterexample/picture.js";
+import { isArray } from "../../checker/base/json.js";
 import {
   formatDuration,
   formatList,
@@ -8,11 +8,11 @@ import {
   formatPercent,
   formatRate,
 } from "../../checker/base/text.js";
+import { labelByActor } from "../../checker/counterexample/picture.js";
 import type { Json } from "../../checker/history/event.js";
 import { clientOf, type Operation } from "../../checker/history/operation.js";
 import type { ShownOperation } from "../../checker/linearizability/details.js";
-import { returnsValue, signatureOf, isPredicateStep } from "../../checker/model/signatures.js";
-import { isArray } from "../../checker/base/json.js";
+import { isPredicateStep, returnsValue, signatureOf } from "../../checker/model/signatures.js";
 import { markKey } from "../../checker/sentence.js";
 
 export { formatDuration, formatList, formatNumber, formatPercent, formatRate };

@@ -1,8 +1,8 @@
 /** What the properties that a test can expect mean, for a reader who does not know their names. */
 
+import type { CheckerName } from "../../checker/checker-names.js";
 import type { ConsistencyName } from "../../checker/consistency/models.js";
 import { LEVELS, REPEATABLE_READ, type Rule } from "../../checker/isolation/levels.js";
-import type { CheckerName } from "../../checker/checker-names.js";
 
 export const MODEL_MEANINGS: { readonly [name in ConsistencyName]: string } = {
   linearizable: "the data behaves like a single copy",

@@ -7,7 +7,7 @@ import { isObject, type JsonObject } from "../../checker/base/json.js";
 import type { Json } from "../../checker/history/event.js";
 import type { ShownOperation } from "../../checker/linearizability/details.js";
 import type { RecordedMessage } from "../core/message.js";
-import { truncate, formatJson } from "./format.js";
+import { formatJson, truncate } from "./format.js";
 
 /** Operations that together prove a violation. */
 export interface Proof {

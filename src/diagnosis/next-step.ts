@@ -1,9 +1,9 @@
 /** What to do about an unknown verdict. Every command and page gives the same advice. */
 
+import type { CheckerName } from "../../checker/checker-names.js";
+import { findDetails } from "../../checker/checks.js";
 import { isEvidence, type RunVerdict } from "../../checker/judge.js";
 import type { CheckResult } from "../../checker/verdict.js";
-import { findDetails } from "../../checker/checks.js";
-import type { CheckerName } from "../../checker/checker-names.js";
 
 /** The advice, by the name of the section of src/docs/unknown.md that says more. */
 export const ADVICE = {

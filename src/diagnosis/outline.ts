@@ -3,6 +3,8 @@
  */
 
 import { formatList, formatNumber } from "../../checker/base/text.js";
+import type { CheckerName } from "../../checker/checker-names.js";
+import { findDetails } from "../../checker/checks.js";
 import {
   describeVerdict,
   isEvidence,
@@ -14,13 +16,11 @@ import type { Reached } from "../../checker/run/situation-count.js";
 import { sumReached } from "../../checker/run/situations.js";
 import { describeOutcomes } from "../../checker/run/tested.js";
 import type { RunConfig } from "../core/test-spec.js";
-import { capitalize, truncate } from "./format.js";
 import { describeSubject, formatSubject } from "./describe.js";
+import { capitalize, truncate } from "./format.js";
 import { findNextStep, type NextStep } from "./next-step.js";
 import { type Scorecard, scoreVerdict } from "./scorecard.js";
 import type { Diagnosis } from "./violations.js";
-import { findDetails } from "../../checker/checks.js";
-import type { CheckerName } from "../../checker/checker-names.js";
 
 /** A verdict with its diagnosis. `config` is null if kvtest did not record the history. */
 export interface Diagnosed extends Diagnosis {

@@ -3,10 +3,10 @@
  * words, and a definition.
  */
 
+import type { CheckerName } from "../../checker/checker-names.js";
 import { CONSISTENCY_NAMES } from "../../checker/consistency/models.js";
 import { RETRY_HINT } from "../../checker/sentence.js";
 import { MODEL_MEANINGS } from "./meanings.js";
-import type { CheckerName } from "../../checker/checker-names.js";
 
 type Words = readonly [title: string, definition: string];
 

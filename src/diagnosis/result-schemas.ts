@@ -4,8 +4,8 @@
  */
 
 import * as z from "zod";
-import { rowSchema } from "../../checker/row.js";
 import type { CheckerName } from "../../checker/checker-names.js";
+import { rowSchema } from "../../checker/row.js";
 
 export const validity = z.enum(["valid", "unknown", "invalid"]);
 

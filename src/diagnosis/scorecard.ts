@@ -6,16 +6,16 @@
 import { sumBy } from "es-toolkit";
 import type * as z from "zod";
 import { formatCount, formatNumber } from "../../checker/base/text.js";
+import { type CheckerName, isAmong } from "../../checker/checker-names.js";
+import { findDetails } from "../../checker/checks.js";
 import { isEvidence, nameProperty, type RunVerdict } from "../../checker/judge.js";
-import { SEVERITY, type CheckResult, type Row, formatAnswer } from "../../checker/verdict.js";
+import { scoreLostWrites } from "../../checker/run/lost-writes.js";
+import { type CheckResult, formatAnswer, type Row, SEVERITY } from "../../checker/verdict.js";
 import { WORKLOAD_CHECKERS } from "../../checker/workload/workload.js";
 import { truncate } from "./format.js";
 import { explainProperty } from "./meanings.js";
 import { explainPattern } from "./patterns.js";
-import { findDetails } from "../../checker/checks.js";
-import { scoreLostWrites } from "../../checker/run/lost-writes.js";
 import type { scoreSchema } from "./result-schemas.js";
-import { type CheckerName, isAmong } from "../../checker/checker-names.js";
 
 export const STALE = "stale reads";
 export const LOST = "lost writes";

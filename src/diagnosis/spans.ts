@@ -3,9 +3,9 @@
 import type { FaultEvent, Json } from "../../checker/history/event.js";
 import type { History } from "../../checker/history/operation.js";
 import { nameFaults } from "../../checker/run/fault-names.js";
-import { readRunRecord, fieldsOf } from "../../checker/run/run-record.js";
-import { type AbsentNodes, findAbsentNodes } from "../../nemesis/absent-nodes.js";
 import { listOutages, type Outage } from "../../checker/run/outages.js";
+import { fieldsOf, readRunRecord } from "../../checker/run/run-record.js";
+import { type AbsentNodes, findAbsentNodes } from "../../nemesis/absent-nodes.js";
 
 export interface RecordedFault {
   readonly id: string;

@@ -13,8 +13,8 @@ import type { ShownOperation } from "../../checker/linearizability/details.js";
 import {
   fieldsOf,
   listTrials,
-  readRunRecord,
   type RecordedTrial,
+  readRunRecord,
 } from "../../checker/run/run-record.js";
 import type { Sentence } from "../../checker/sentence.js";
 import { readCutLinks, readTargets } from "../../nemesis/absent-nodes.js";

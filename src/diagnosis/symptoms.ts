@@ -11,6 +11,8 @@ import { sumBy } from "es-toolkit";
 import { type Json, sameJson } from "../../checker/base/json.js";
 import { addTo, countEach } from "../../checker/base/lists.js";
 import { formatCount } from "../../checker/base/text.js";
+import { type CheckerName, isAmong } from "../../checker/checker-names.js";
+import { findDetails, hasComparedDumps } from "../../checker/checks.js";
 import { completeWitness } from "../../checker/consistency/session.js";
 import { formatShort } from "../../checker/counterexample/counterexample.js";
 import {
@@ -30,7 +32,7 @@ import type {
   ShownEdge,
   ShownTransaction,
 } from "../../checker/isolation/details.js";
-import { isEvidence, type RunVerdict, listViolatedProperties } from "../../checker/judge.js";
+import { isEvidence, listViolatedProperties, type RunVerdict } from "../../checker/judge.js";
 import type {
   Counterexample,
   LongestOrder,
@@ -39,32 +41,30 @@ import type {
 import { valueRead, valueWritten } from "../../checker/model/register.js";
 import {
   describeMissingCopies,
-  describeStall,
   describePhantom,
+  describeStall,
   nameCompared,
 } from "../../checker/run/convergence.js";
+import type { Disagreement, Phantom } from "../../checker/run/convergence-details.js";
 import { parseDump } from "../../checker/run/rounds.js";
-import { listTrials, readRunRecord, type RecordedTrial } from "../../checker/run/run-record.js";
+import { listTrials, type RecordedTrial, readRunRecord } from "../../checker/run/run-record.js";
 import { describeExit } from "../../checker/run/survival.js";
 import {
   finishSentence,
   joinSentences,
   keyPhrase,
+  linkOpeningKey,
   nodePhrase,
   type Sentence,
-  linkOpeningKey,
 } from "../../checker/sentence.js";
 import { describeMiss, findMisses, type Miss } from "../../checker/staleness/misses.js";
 import type { CheckResult } from "../../checker/verdict.js";
+import { completionOf } from "../../checker/workload/evidence.js";
 import { WORKLOAD_CHECKERS } from "../../checker/workload/workload.js";
 import type { Recording, Scene } from "./causes.js";
 import { toShownOperation, truncate } from "./format.js";
-import { endOfHistory, type RecordedFault } from "./spans.js";
 import { findPattern } from "./patterns.js";
-import { findDetails, hasComparedDumps } from "../../checker/checks.js";
-import type { Disagreement, Phantom } from "../../checker/run/convergence-details.js";
-import { completionOf } from "../../checker/workload/evidence.js";
-import { type CheckerName, isAmong } from "../../checker/checker-names.js";
+import { endOfHistory, type RecordedFault } from "./spans.js";
 
 /** One kind of violation, as often as it occurred. */
 export interface Symptom {

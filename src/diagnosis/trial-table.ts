@@ -2,31 +2,31 @@
 
 import { sumBy } from "es-toolkit";
 import type * as z from "zod";
+import { type CheckerName, isAmong } from "../../checker/checker-names.js";
+import { findDetails } from "../../checker/checks.js";
 import { nameProperty } from "../../checker/judge.js";
+import { READS_AGREE } from "../../checker/run/convergence.js";
+import { measurePerformance } from "../../checker/run/performance.js";
 import type { OperationKind } from "../../checker/run/performance-details.js";
 import { describeTrialService } from "../../checker/run/performance-text.js";
-import { measurePerformance } from "../../checker/run/performance.js";
 import {
-  readRunRecord,
-  type RecordedTrial,
   listTrials,
+  type RecordedTrial,
+  readRunRecord,
   WALK,
 } from "../../checker/run/run-record.js";
 import { summarizeFaults } from "../../checker/run/tested.js";
 import {
-  type Validity,
-  worstValidity,
   type CheckResult,
   formatAnswer,
-  toValidity,
   type LostWrites,
+  toValidity,
+  type Validity,
+  worstValidity,
 } from "../../checker/verdict.js";
-import { LOST, STALE, isIdle } from "./scorecard.js";
-import type { Evidence, PlacedSymptom } from "./symptoms.js";
-import { findDetails } from "../../checker/checks.js";
-import { READS_AGREE } from "../../checker/run/convergence.js";
 import type { tableSchema } from "./result-schemas.js";
-import { isAmong, type CheckerName } from "../../checker/checker-names.js";
+import { isIdle, LOST, STALE } from "./scorecard.js";
+import type { Evidence, PlacedSymptom } from "./symptoms.js";
 
 export type TrialTable = Readonly<z.output<typeof tableSchema>>;
 

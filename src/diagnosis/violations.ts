@@ -6,23 +6,29 @@
 
 import { sumBy } from "es-toolkit";
 import * as z from "zod";
+import { sameJson } from "../../checker/base/json.js";
 import { formatCount, formatDuration } from "../../checker/base/text.js";
 import { checkLinearizable } from "../../checker/check-linearizable.js";
+import { isAmong } from "../../checker/checker-names.js";
+import { findDetails, hasComparedDumps } from "../../checker/checks.js";
+import { EDGE_CASES, type EdgeCase, findEdgeCase } from "../../checker/edge-cases.js";
 import type { Json } from "../../checker/history/event.js";
 import {
   clientOf,
+  endOf,
   findAnsweringNode,
   type History,
   type Operation,
-  endOf,
 } from "../../checker/history/operation.js";
-import type { ShownOperation } from "../../checker/linearizability/details.js";
+import { isMismatchError } from "../../checker/history/outcome.js";
 import { nameViolatedProperty, type RunVerdict } from "../../checker/judge.js";
+import type { ShownOperation } from "../../checker/linearizability/details.js";
 import { valueRead, valueWritten } from "../../checker/model/register.js";
 import { listLeaderChanges } from "../../checker/run/leaders.js";
+import { findTakeover, listOutages } from "../../checker/run/outages.js";
 import { listTrials, markLoad, readRunRecord } from "../../checker/run/run-record.js";
+import { listSplits } from "../../checker/run/situations.js";
 import { joinSentences, type Sentence } from "../../checker/sentence.js";
-import { findEdgeCase, type EdgeCase, EDGE_CASES } from "../../checker/edge-cases.js";
 import { findMisses, type Miss } from "../../checker/staleness/misses.js";
 import type { RecordedMessage } from "../core/message.js";
 import type { TestSpec } from "../core/test-spec.js";
@@ -35,27 +41,21 @@ import {
 } from "./causes.js";
 import { describeRecord } from "./fault-text.js";
 import { capitalize, formatKey, formatList, toShownOperation, truncate } from "./format.js";
-import { collectFaults } from "./spans.js";
-import { listStorySteps, type StoryStep, useSentKeys } from "./story.js";
 import type { Proof } from "./messages.js";
 import { explainPattern, rankHarm } from "./patterns.js";
+import { checkerName } from "./result-schemas.js";
+import { collectFaults } from "./spans.js";
+import { listStorySteps, type StoryStep, useSentKeys } from "./story.js";
 import {
   type Evidence,
   listSymptoms,
   type Occurrence,
   type Picture,
-  type Symptom,
   type Placed,
   type PlacedSymptom,
+  type Symptom,
 } from "./symptoms.js";
 import { type TrialTable, tabulateTrials } from "./trial-table.js";
-import { listOutages, findTakeover } from "../../checker/run/outages.js";
-import { findDetails, hasComparedDumps } from "../../checker/checks.js";
-import { listSplits } from "../../checker/run/situations.js";
-import { isMismatchError } from "../../checker/history/outcome.js";
-import { sameJson } from "../../checker/base/json.js";
-import { checkerName } from "./result-schemas.js";
-import { isAmong } from "../../checker/checker-names.js";
 
 export type { Picture };
 

@@ -9,7 +9,7 @@ import { readConfig, readVerdict } from "./run-directory.js";
 import { readEntry } from "./update-index.js";
 
 export * from "./create-run.js";
-export { RUN_FILES, isDirectory } from "./files.js";
+export { isDirectory, RUN_FILES } from "./files.js";
 
 /** The summary of a run. `verdict` is null while the run has not finished, or if it was killed. */
 export interface RunSummary {

@@ -13,11 +13,11 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join, relative } from "node:path";
+import { requireNoInput } from "../core/inputs.js";
 import type { RecordedMessage } from "../core/message.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import { hideInCommand } from "../core/secrets.js";
 import type { RunConfig } from "../core/test-spec.js";
-import { requireNoInput } from "../core/inputs.js";
 import { RUN_FILES } from "./files.js";
 
 /** The ID of a run: start time, settings and seed. IDs sort by time. */

@@ -3,9 +3,9 @@
 import { createHash } from "node:crypto";
 import { closeSync, readSync } from "node:fs";
 import { join } from "node:path";
+import { errorMessage } from "../../checker/base/text.js";
 import { RUN_FILES } from "./files.js";
 import { openRegularFile, readVerdict } from "./run-directory.js";
-import { errorMessage } from "../../checker/base/text.js";
 
 const CHUNK_BYTES = 1 << 20;
 

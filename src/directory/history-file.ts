@@ -3,13 +3,13 @@
 import { closeSync, openSync, readSync, statSync } from "node:fs";
 import { Readable } from "node:stream";
 import { pipeline } from "node:stream/promises";
+import { addTo } from "../../checker/base/lists.js";
+import { errorMessage } from "../../checker/base/text.js";
 import { HistoryReader, type ReadOptions, type ReadResult } from "../../checker/history/reader.js";
 import { UnpackedSize } from "../../checker/history/unpacked-size.js";
+import { recordInput } from "../core/inputs.js";
 import { isDirectory } from "./files.js";
 import { findStoredTest } from "./store-folder.js";
-import { errorMessage } from "../../checker/base/text.js";
-import { recordInput } from "../core/inputs.js";
-import { addTo } from "../../checker/base/lists.js";
 
 /**
  * A file is read in chunks of this size. Larger chunks would push the tables of the reader out of

@@ -11,11 +11,11 @@ import { errorMessage } from "../../checker/base/text.js";
 import type { HistoryEvent, Json, OpEvent } from "../../checker/history/event.js";
 import { isDump } from "../../checker/history/operation.js";
 import { lineOf } from "../../checker/history/write.js";
+import type { RunEventValues } from "../../checker/run/run-record.js";
 import { REAL_TIME, type Time } from "../../nemesis/time.js";
-import type { Invocation } from "../workload/generator.js";
 import { type Completion, UNKNOWN_NODE } from "../core/client.js";
 import { UsageError } from "../core/usage-error.js";
-import type { RunEventValues } from "../../checker/run/run-record.js";
+import type { Invocation } from "../workload/generator.js";
 import { hideInEvent } from "./hide-in-event.js";
 
 /** Events are written when this many characters have gathered, or after `FLUSH_MS`. */

@@ -11,16 +11,16 @@ import { parseJson } from "../../checker/base/json.js";
 import { errorMessage } from "../../checker/base/text.js";
 import type { RunVerdict } from "../../checker/judge.js";
 import { messageSchema, type RecordedMessage } from "../core/message.js";
-import type { RunConfig, ParseResult } from "../core/test-spec.js";
+import type { ParseResult, RunConfig } from "../core/test-spec.js";
 import type { Trial } from "../core/trial.js";
 import type { Subject } from "../diagnosis/describe.js";
-import { validity, checkerName } from "../diagnosis/result-schemas.js";
+import { checkerName, validity } from "../diagnosis/result-schemas.js";
 import type { Scorecard } from "../diagnosis/scorecard.js";
 import { type Trace, traceSchema } from "../diagnosis/trace.js";
 import type { TrialTable } from "../diagnosis/trial-table.js";
 import type { Violation } from "../diagnosis/violations.js";
 import { parseConfigFile, parseTrials } from "./config-file.js";
-import { recordRunAsInput, RUN_FILES } from "./files.js";
+import { RUN_FILES, recordRunAsInput } from "./files.js";
 
 /** The largest size that is accepted for each file. No real run reaches these sizes. */
 const BYTES_MAX = {

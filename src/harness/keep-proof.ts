@@ -1,11 +1,11 @@
 /** Keeps the violation of a run that fails later, so that no retry can replace it by a pass. */
 
 import { completeObserver, type RunObserver } from "../core/observer.js";
+import type { ResolvedTest } from "../core/resolved-test.js";
 import { UsageError } from "../core/usage-error.js";
 import type { FinishedRun } from "../run/result.js";
 import type { RunControls } from "./run-controls.js";
 import { describeRunError } from "./worker.js";
-import type { ResolvedTest } from "../core/resolved-test.js";
 
 /**
  * Resolves like `run`. If `run` rejects, for example because the process of the run was killed, the

@@ -5,17 +5,17 @@ import { canMount } from "../../nemesis/host/privileges.js";
 import { explainNoSandbox } from "../../nemesis/host/sandbox.js";
 import { announceNoBoundary } from "../cluster/node-files.js";
 import { describeFix } from "../cluster/packages.js";
-import { type Obstacle, HAS_PRIVATE_NETWORK, findObstacle } from "../cluster/private-network.js";
+import { findObstacle, HAS_PRIVATE_NETWORK, type Obstacle } from "../cluster/private-network.js";
+import { HOST_OPTIONS } from "../config/options.js";
 import type { PreparedPrograms } from "../core/database.js";
 import type { NetworkKind } from "../core/network.js";
+import type { ResolvedTest } from "../core/resolved-test.js";
 import { hideSecrets } from "../core/secrets.js";
 import type { TestSpec } from "../core/test-spec.js";
 import { UsageError } from "../core/usage-error.js";
+import { escapeInvisible } from "../diagnosis/format.js";
 import { readOptions } from "../option.js";
 import { REFERENCE } from "../reference/reference.js";
-import { escapeInvisible } from "../diagnosis/format.js";
-import { HOST_OPTIONS } from "../config/options.js";
-import type { ResolvedTest } from "../core/resolved-test.js";
 
 /** The open files of kvtest itself, including the connections that slow clients open in addition. */
 const OWN_FILES = 250;

@@ -1,26 +1,26 @@
 /** Runs a test. Every command and every program comes through here. */
 
+import type { CheckOptions } from "../check/judge-options.js";
 import { collectCommands } from "../cluster/commands.js";
-import { openHosts, describeClock } from "../cluster/open-hosts.js";
+import { describeClock, openHosts } from "../cluster/open-hosts.js";
 import { HAS_PRIVATE_NETWORK, type Obstacle } from "../cluster/private-network.js";
-import { type RunObserver, completeObserver } from "../core/observer.js";
+import { createPlan } from "../config/choose-plan.js";
+import { loadTest } from "../config/load.js";
+import { formatOptions, HOST_OPTIONS, withOptions } from "../config/options.js";
+import { needsUserCode } from "../config/recorded.js";
+import { resolveTest } from "../config/resolve-test.js";
+import type { Test } from "../config/test.js";
+import { completeObserver, type RunObserver } from "../core/observer.js";
 import { quoteArgument } from "../core/quote-argument.js";
+import type { ResolvedTest } from "../core/resolved-test.js";
 import { hideInMessage } from "../core/secrets.js";
 import { requireValue } from "../core/usage-error.js";
 import { readOptions } from "../option.js";
-import type { CheckOptions } from "../check/judge-options.js";
 import type { FinishedRun, JudgedHistory } from "../run/result.js";
 import { keepProof } from "./keep-proof.js";
-import { loadTest } from "../config/load.js";
-import { HOST_OPTIONS, formatOptions, withOptions } from "../config/options.js";
-import { resolveTest } from "../config/resolve-test.js";
-import { needsUserCode } from "../config/recorded.js";
-import { requireResources, chooseNetwork } from "./requirements.js";
-import { createPlan } from "../config/choose-plan.js";
+import { chooseNetwork, requireResources } from "./requirements.js";
 import type { RunControls } from "./run-controls.js";
-import type { Test } from "../config/test.js";
 import { HAS_FUNCTIONS, packTest, TestWorker } from "./worker.js";
-import type { ResolvedTest } from "../core/resolved-test.js";
 
 /** For a simulated test, of which only the verdict is wanted. */
 export interface InMemoryOptions extends Pick<CheckOptions, "informational"> {

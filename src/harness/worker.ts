@@ -10,15 +10,15 @@ import { packageFile } from "../../nemesis/host/package-file.js";
 import { describeEnd, killChild, startDetached } from "../../nemesis/host/run-program.js";
 import { NodeStartError } from "../cluster/node.js";
 import { startInPrivateNetwork } from "../cluster/private-network.js";
+import { restoreTest } from "../config/resolve-test.js";
+import { loadOrigin } from "../config/suite.js";
 import type { PreparedPrograms } from "../core/database.js";
 import { completeObserver, type RunObserver } from "../core/observer.js";
+import type { ResolvedTest } from "../core/resolved-test.js";
+import { hideInSavedMessage, hideSecrets } from "../core/secrets.js";
 import type { Measured, Trial } from "../core/trial.js";
 import { isUsageError, requireValue, UsageError } from "../core/usage-error.js";
-import { hideInSavedMessage, hideSecrets } from "../core/secrets.js";
-import { restoreTest } from "../config/resolve-test.js";
 import type { RunControls } from "./run-controls.js";
-import { loadOrigin } from "../config/suite.js";
-import type { ResolvedTest } from "../core/resolved-test.js";
 
 /** The options of a run that stay with the caller, because another process cannot receive them. */
 export type Controls = Pick<RunControls, "signal" | "observer" | "pickTrial" | "giveWay">;

@@ -4,19 +4,19 @@
  * They do not depend on vitest, and also work with Jest and others that have `expect.extend`.
  */
 
+import { formatCount } from "../../checker/base/text.js";
+import { type CheckOptions, checkHistory, loadHistory } from "../../checker/check-history.js";
 import type { HistoryEvent } from "../../checker/history/event.js";
 import type { History } from "../../checker/history/operation.js";
-import { checkHistory, type CheckOptions, loadHistory } from "../../checker/check-history.js";
 import type { ReadHistory } from "../../checker/history/reader.js";
 import type { CheckName, RunVerdict } from "../../checker/judge.js";
 import { chooseWorkload } from "../../checker/workload/detect.js";
-import { formatFindings, listUndecided } from "../diagnosis/diagnosis-text.js";
-import { diagnose, type IllustratedViolation } from "../diagnosis/violations.js";
 import { createLimitChecker } from "../check/limits.js";
 import { chooseCommand } from "../core/test-spec.js";
+import { formatFindings, listUndecided } from "../diagnosis/diagnosis-text.js";
+import { diagnose, type IllustratedViolation } from "../diagnosis/violations.js";
 import type { FinishedRun } from "../run/result.js";
 import type { SuiteResult } from "./suite.js";
-import { formatCount } from "../../checker/base/text.js";
 
 /**
  * Text in any supported format, events (`index`, `time` and `key` are optional), or a history of

@@ -1,9 +1,9 @@
 /** The options that the functions of the library share, and their validation for JavaScript. */
 
-import { completeObserver, type ProgressObserver } from "../core/observer.js";
-import { UsageError } from "../core/usage-error.js";
-import type { TestSource } from "../core/resolved-test.js";
 import { describeUnusedFields } from "../config/load.js";
+import { completeObserver, type ProgressObserver } from "../core/observer.js";
+import type { TestSource } from "../core/resolved-test.js";
+import { UsageError } from "../core/usage-error.js";
 
 /** Follows a run. Every method is optional. */
 export type Observer = Partial<ProgressObserver>;

@@ -1,28 +1,28 @@
 /** The library's forms of `kvtest run` and `kvtest report`. */
 
 import { join } from "node:path";
-import type { History } from "../../checker/history/operation.js";
-import type { Test } from "../config/test.js";
-import { diagnose, type Diagnosis } from "../diagnosis/violations.js";
-import { runTest as runInHarness, loadAndResolve } from "../harness/run-test.js";
 import { type NamedResults, nameResults } from "../../checker/checks.js";
-import { type Scored, nameScores } from "./scores.js";
-import type { Validity } from "../../checker/verdict.js";
+import type { History } from "../../checker/history/operation.js";
 import type { RunVerdict } from "../../checker/judge.js";
+import type { Validity } from "../../checker/verdict.js";
+import type { DatabaseName } from "../config/names.js";
+import type { Test } from "../config/test.js";
 import type { RunConfig } from "../core/test-spec.js";
+import { requireValue } from "../core/usage-error.js";
+import { addFindings } from "../diagnosis/diagnosis-text.js";
+import { scoreVerdict } from "../diagnosis/scorecard.js";
+import { type Diagnosis, diagnose } from "../diagnosis/violations.js";
+import { RUN_FILES } from "../directory/files.js";
+import { readConfig, readMessages } from "../directory/run-directory.js";
+import { loadAndResolve, runTest as runInHarness } from "../harness/run-test.js";
 import type { FinishedRun } from "../run/result.js";
 import {
   type CallOptions,
+  collectWarnings,
   requireKnownOptions,
   requireObject,
-  collectWarnings,
 } from "./options.js";
-import type { DatabaseName } from "../config/names.js";
-import { requireValue } from "../core/usage-error.js";
-import { readConfig, readMessages } from "../directory/run-directory.js";
-import { addFindings } from "../diagnosis/diagnosis-text.js";
-import { RUN_FILES } from "../directory/files.js";
-import { scoreVerdict } from "../diagnosis/scorecard.js";
+import { nameScores, type Scored } from "./scores.js";
 
 /** What is known about a run that has been checked. */
 interface CheckedRun extends NamedResults, Scored, Diagnosis {

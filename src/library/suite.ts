@@ -1,12 +1,12 @@
 /** The library's form of `kvtest ci`. */
 
-import type { Duration } from "../option.js";
-import { type Scored, nameScores } from "./scores.js";
-import type { TestOutcome } from "../batch/ci/policy.js";
 import type { Validity } from "../../checker/verdict.js";
-import { type CallOptions, requireKnownOptions, collectWarnings } from "./options.js";
-import { UsageError } from "../core/usage-error.js";
+import type { TestOutcome } from "../batch/ci/policy.js";
 import type { TestResult } from "../batch/ci/run-tests.js";
+import { UsageError } from "../core/usage-error.js";
+import type { Duration } from "../option.js";
+import { type CallOptions, collectWarnings, requireKnownOptions } from "./options.js";
+import { nameScores, type Scored } from "./scores.js";
 
 /** The options of `kvtest ci`. */
 export interface RunSuiteOptions extends CallOptions {

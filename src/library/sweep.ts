@@ -1,26 +1,26 @@
 /** The library's form of `kvtest sweep`. */
 
-import { mapValues, omit, omitBy } from "es-toolkit";
-import { toOptions, type Setting, SWEPT_OPTIONS } from "../batch/sweep/settings.js";
-import type { Test } from "../config/test.js";
-import { formatValue, type Given, type GivenOptions } from "../option.js";
-import { normalizeOptions, formatOptions } from "../config/options.js";
-import type { WorkloadName, CheckedName, SettingsOf, DatabaseName } from "../config/names.js";
-import { invalidValue } from "../../checker/base/text.js";
-import type { DrawnKind } from "../../nemesis/schedule/draw-faults.js";
-import { UsageError } from "../core/usage-error.js";
 import { join } from "node:path";
+import { mapValues, omit, omitBy } from "es-toolkit";
+import { invalidValue } from "../../checker/base/text.js";
+import type { Validity } from "../../checker/verdict.js";
+import type { DrawnKind } from "../../nemesis/schedule/draw-faults.js";
+import { type Setting, SWEPT_OPTIONS, toOptions } from "../batch/sweep/settings.js";
+import type { SettingSummary } from "../batch/sweep/summary.js";
 import { SWEEP_FILES } from "../batch/sweep/sweep-plan.js";
-import { nameScores, type Scored } from "./scores.js";
+import type { CheckedName, DatabaseName, SettingsOf, WorkloadName } from "../config/names.js";
+import { formatOptions, normalizeOptions } from "../config/options.js";
+import type { Test } from "../config/test.js";
+import { completeObserver } from "../core/observer.js";
+import { UsageError } from "../core/usage-error.js";
+import { formatValue, type Given, type GivenOptions } from "../option.js";
 import {
   type CallOptions,
+  collectWarnings,
   requireKnownOptions,
   requireObject,
-  collectWarnings,
 } from "./options.js";
-import type { SettingSummary } from "../batch/sweep/summary.js";
-import type { Validity } from "../../checker/verdict.js";
-import { completeObserver } from "../core/observer.js";
+import { nameScores, type Scored } from "./scores.js";
 
 /** The options of a test that a sweep can set. Code must be in the file of the database. */
 type SweptOptions<Name extends string> = Omit<

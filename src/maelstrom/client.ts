@@ -1,12 +1,12 @@
 /** A client of a Maelstrom test: sends one request at a time and classifies its outcome. */
 
+import { type JsonObject } from "../../checker/base/json.js";
 import type { Json } from "../../checker/history/event.js";
 import type { Client, Completion } from "../core/client.js";
 import type { Invocation } from "../workload/generator.js";
 import { type Body, createMessage, ERROR_CODES, type Message } from "./message.js";
 import type { SimulatedNetwork } from "./network.js";
 import { findReplyProblem, formatExample, type ReplyShape } from "./reply.js";
-import { type JsonObject } from "../../checker/base/json.js";
 
 /**
  * Sends a request to the client's node and returns the body of the reply. Rejects with

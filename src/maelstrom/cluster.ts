@@ -16,23 +16,23 @@ import { openExternalHardware } from "../cluster/external-hardware.js";
 import { describeProcessSupport } from "../cluster/fault-support.js";
 import type { NodeSpec } from "../cluster/launch.js";
 import { type ExitStatus, openLocalHost } from "../cluster/local-host.js";
+import { describeStatus, dropUsage, readLogEnd } from "../cluster/node.js";
 import type { NodeFiles } from "../cluster/node-files.js";
 import type { NodeProgram } from "../cluster/node-program.js";
-import { describeStatus, dropUsage, readLogEnd } from "../cluster/node.js";
 import type { Log } from "../core/log.js";
 import type { TestCluster } from "../core/test-cluster.js";
 import { MaelstromClient, type MaelstromClientOptions, type MalformedReply } from "./client.js";
+import { type Body, type Message, parseLine } from "./message.js";
 import { MaelstromMessageLog } from "./message-log.js";
 import { LINE_BYTES_MAX, MessageStream, PENDING_BYTES_MAX } from "./message-stream.js";
-import { type Body, type Message, parseLine } from "./message.js";
 import { CLIENT_NAME, type Latency, SimulatedNetwork } from "./network.js";
 import {
   acceptedWithWarning,
+  endlessLine,
   invalidLine,
   malformedReply,
   NodeFailure,
   type NodeProblem,
-  endlessLine,
   overloaded,
   requestFailed,
   startFailed,
@@ -40,7 +40,7 @@ import {
   undeliverableMessage,
   unexpectedExit,
 } from "./node-problem.js";
-import { replyShape, type ReplyShape } from "./reply.js";
+import { type ReplyShape, replyShape } from "./reply.js";
 import { createServices, replyTo } from "./services.js";
 
 export interface MaelstromClusterOptions {

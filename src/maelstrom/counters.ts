@@ -3,8 +3,8 @@
  * additions.
  */
 
-import { generateOps } from "../workload/generate-ops.js";
 import { uniformIndex } from "../../checker/base/random.js";
+import { generateOps } from "../workload/generate-ops.js";
 import { type Field, replyShape } from "./reply.js";
 import type { FinalPhase, MaelstromWorkload } from "./workload.js";
 

@@ -6,22 +6,22 @@
 import { existsSync } from "node:fs";
 import { basename, resolve } from "node:path";
 import which from "which";
-import { invalidValue, toKebabCase, formatDuration } from "../../checker/base/text.js";
+import { formatDuration, invalidValue, toKebabCase } from "../../checker/base/text.js";
 import { levelProblems } from "../../checker/isolation/levels.js";
-import { NodeFiles } from "../cluster/node-files.js";
 import { NodeStartError } from "../cluster/node.js";
-import type { Database, ClusterClients } from "../core/database.js";
+import { NodeFiles } from "../cluster/node-files.js";
+import type { ClusterClients, Database } from "../core/database.js";
 import { nameNodes } from "../core/test-spec.js";
 import {
-  integer,
-  option,
-  duration,
   choice,
-  orWord,
   decimal,
-  list,
-  readSettings,
+  duration,
   formatValue,
+  integer,
+  list,
+  option,
+  orWord,
+  readSettings,
   type Values,
 } from "../option.js";
 import { once } from "../workload/generate-ops.js";
@@ -29,15 +29,15 @@ import { eachThread } from "../workload/threads.js";
 import type { Workload } from "../workload/workload.js";
 import {
   type ClusterObserver,
+  describeMaelstromSupport,
   MaelstromCluster,
   type Program,
-  describeMaelstromSupport,
 } from "./cluster.js";
-import { LATENCY_DISTRIBUTIONS, CLIENT_NAME } from "./network.js";
+import { CLIENT_NAME, LATENCY_DISTRIBUTIONS } from "./network.js";
 import { formatProblem, NodeFailure } from "./node-problem.js";
+import { drawIntervals } from "./schedule.js";
 import { TOPOLOGIES } from "./topology.js";
 import type { MaelstromWorkload } from "./workload.js";
-import { drawIntervals } from "./schedule.js";
 import { MAELSTROM_WORKLOADS, type MaelstromWorkloadName } from "./workloads.js";
 
 const count = (max: number) => integer({ min: 1, max });

@@ -1,7 +1,7 @@
 /** The workload `echo`: a node returns what it gets. */
 
-import { generateOps } from "../workload/generate-ops.js";
 import { uniformIndex } from "../../checker/base/random.js";
+import { generateOps } from "../workload/generate-ops.js";
 import { anyValue, replyShape } from "./reply.js";
 import type { MaelstromWorkload } from "./workload.js";
 

@@ -4,14 +4,14 @@
  */
 
 import { sumBy } from "es-toolkit";
+import { type JsonObject } from "../../checker/base/json.js";
+import { uniformIndex } from "../../checker/base/random.js";
 import type { Json } from "../../checker/history/event.js";
 import { generateStatefulOps } from "../workload/generate-ops.js";
 import type { Generator } from "../workload/generator.js";
-import { uniformIndex } from "../../checker/base/random.js";
 import { type ExecuteOperation, RequestError, type SendRequest } from "./client.js";
 import { INTEGER, mapOf, replyShape } from "./reply.js";
-import type { MaelstromWorkload, MaelstromParameters } from "./workload.js";
-import { type JsonObject } from "../../checker/base/json.js";
+import type { MaelstromParameters, MaelstromWorkload } from "./workload.js";
 
 const DEFAULT_KEY_COUNT = 8;
 const KEYS_PER_POLL_MAX = 4;

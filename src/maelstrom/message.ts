@@ -3,9 +3,9 @@
  */
 
 import { isObject, type Json, type JsonObject } from "../../checker/base/json.js";
+import { parseExactJson } from "../../checker/base/numbers.js";
 import { errorMessage } from "../../checker/base/text.js";
 import { isNestedTooDeeply, NESTING_MAX } from "../core/nesting.js";
-import { parseExactJson } from "../../checker/base/numbers.js";
 
 /** The body of a request or reply. Requests have a `msg_id`, replies have an `in_reply_to`. */
 export type Body = JsonObject & { readonly type: string };

@@ -20,8 +20,8 @@ import {
   type LinkDelay,
   type PacketEffects,
 } from "../../nemesis/system.js";
-import type { MaelstromMessageLog } from "./message-log.js";
 import type { Message } from "./message.js";
+import type { MaelstromMessageLog } from "./message-log.js";
 
 export const LATENCY_DISTRIBUTIONS = ["constant", "uniform", "exponential"] as const;
 

@@ -4,12 +4,12 @@
  */
 
 import { readFileSync } from "node:fs";
+import { errorMessage } from "../../checker/base/text.js";
+import type { ExitStatus } from "../cluster/local-host.js";
+import { hideSecrets } from "../core/secrets.js";
 import type { MalformedReply } from "./client.js";
 import { MESSAGE_EXAMPLE } from "./message.js";
 import type { MessageStream } from "./message-stream.js";
-import type { ExitStatus } from "../cluster/local-host.js";
-import { errorMessage } from "../../checker/base/text.js";
-import { hideSecrets } from "../core/secrets.js";
 
 export interface NodeProblem {
   readonly kind:

@@ -3,9 +3,9 @@
  * Maelstrom's.
  */
 
-import { type PartitionPattern, NODES_MIN } from "../../nemesis/schedule/grudge.js";
+import { NODES_MIN, type PartitionPattern } from "../../nemesis/schedule/grudge.js";
 import { NAMED_NODES_MAX } from "../core/test-spec.js";
-import { option, text, integer, list, type Given, readOptions } from "../option.js";
+import { type Given, integer, list, option, readOptions, text } from "../option.js";
 import { MAELSTROM_SETTINGS } from "./create-database.js";
 
 export const MAELSTROM_OPTIONS = {

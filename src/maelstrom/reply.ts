@@ -3,8 +3,8 @@
  * messages.
  */
 
-import type { Json } from "../../checker/history/event.js";
 import { isObject, type JsonObject } from "../../checker/base/json.js";
+import type { Json } from "../../checker/history/event.js";
 
 export interface Field {
   readonly accepts: (value: Json) => boolean;

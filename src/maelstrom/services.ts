@@ -8,10 +8,10 @@
  */
 
 import { isDeepStrictEqual } from "node:util";
-import type { Json } from "../../checker/history/event.js";
-import { draw, uniformIndex } from "../../checker/base/random.js";
-import { type Body, createMessage, type Message } from "./message.js";
 import { type JsonObject } from "../../checker/base/json.js";
+import { draw, uniformIndex } from "../../checker/base/random.js";
+import type { Json } from "../../checker/history/event.js";
+import { type Body, createMessage, type Message } from "./message.js";
 
 export type Service = (request: JsonObject, from: string) => Body;
 

@@ -6,7 +6,7 @@ import type { Json } from "../../checker/history/event.js";
 import type { CheckableWorkload } from "../../checker/workload/workload.js";
 import type { Op } from "../workload/generate-ops.js";
 import type { Generator, Invocation } from "../workload/generator.js";
-import type { WriteSummary, WorkloadParameters } from "../workload/workload.js";
+import type { WorkloadParameters, WriteSummary } from "../workload/workload.js";
 import type { ExecuteOperation } from "./client.js";
 import type { Body } from "./message.js";
 import type { ReplyShape } from "./reply.js";

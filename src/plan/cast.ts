@@ -4,17 +4,17 @@
  * The cast of a cluster is its nodes in their roles, together with the times that suit it.
  */
 
-import { type Failover, mayFailOver, ifKnown } from "../../checker/run/run-record.js";
+import { type Failover, ifKnown, mayFailOver } from "../../checker/run/run-record.js";
 import type { Fault } from "../../nemesis/fault.js";
 import { type Grudge, isolate } from "../../nemesis/schedule/grudge.js";
 import {
+  type ConfiguredDatabase,
   FAILOVER_MS,
   findStatedFailover,
   WRITES_UNTIL_SNAPSHOT,
-  type ConfiguredDatabase,
 } from "../core/database.js";
 import type { TestSpec } from "../core/test-spec.js";
-import { listRoles, type Measured, type Action, type ActionOf } from "../core/trial.js";
+import { type Action, type ActionOf, listRoles, type Measured } from "../core/trial.js";
 
 /** What a plan is made from. */
 export interface PlanInput {

@@ -10,8 +10,8 @@ import {
 } from "../../nemesis/schedule/draw.js";
 import {
   DRAWN_KINDS,
-  drawFaults,
   type DrawOptions,
+  drawFaults,
   stopsNodes,
 } from "../../nemesis/schedule/draw-faults.js";
 import type { FaultParams } from "../../nemesis/schedule/fault-params.js";
@@ -22,7 +22,7 @@ import {
 } from "../../nemesis/schedule/grudge.js";
 import { AIMED_CLIENTS } from "../core/test-spec.js";
 import { type FaultNeeds, NO_FAULT, type Trial } from "../core/trial.js";
-import { type Cast, type PlanInput, awaitWrites, inject, injectAfterWrite, wait } from "./cast.js";
+import { awaitWrites, type Cast, inject, injectAfterWrite, type PlanInput, wait } from "./cast.js";
 import { limitWriteWait, listScheduleActions } from "./written-plan.js";
 
 /** The default patterns of partitions for which the cluster has enough nodes. */

@@ -2,7 +2,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { LONG_MS } from "../../checker/run/situations.js";
-import { type Action, hasLoad, listFaults, type Trial, type ActionOf } from "../core/trial.js";
+import { type Action, type ActionOf, hasLoad, listFaults, type Trial } from "../core/trial.js";
 import { USUAL_LOAD, wait } from "./cast.js";
 
 /** The clients rest in a long partition, except for this time at its beginning and at its end. */

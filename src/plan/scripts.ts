@@ -7,6 +7,7 @@
  */
 
 import { majorityOf } from "../../checker/base/quorum.js";
+import { WALK } from "../../checker/run/run-record.js";
 import { LONG_MS, type SituationId } from "../../checker/run/situations.js";
 import type { Fault } from "../../nemesis/fault.js";
 import { completeGrudge, isolate } from "../../nemesis/schedule/grudge.js";
@@ -15,30 +16,29 @@ import { AIMED_CLIENTS } from "../core/test-spec.js";
 import { type Action, type Trial } from "../core/trial.js";
 import { RECENT_KEYS } from "../workload/single-requests.js";
 import {
+  awaitTakeover,
+  awaitWrites,
   type Cast,
   cut,
   cutIncoming,
   cutOff,
   cutOutgoing,
   cutPower,
+  delayPastTimeouts,
   hasElections,
   IMPATIENT_MS,
-  listLinks,
-  listOthers,
-  slowLinks,
-  type Subject,
-  delayPastTimeouts,
-  awaitTakeover,
-  awaitWrites,
   inject,
   injectAfterWrite,
   isReplaceable,
+  listLinks,
+  listOthers,
   REVERT_ALL,
   revert,
+  type Subject,
+  slowLinks,
   USUAL_LOAD,
   wait,
 } from "./cast.js";
-import { WALK } from "../../checker/run/run-record.js";
 
 /** A node that is restarted is down for no longer than a supervisor would take. */
 const RESTART_MS = 500;

@@ -6,51 +6,56 @@
  * With `--trials random`, walks take turns with drawn scripts and faults until the time limit.
  */
 
+import { majorityOf } from "../../checker/base/quorum.js";
 import { invalidValue } from "../../checker/base/text.js";
+import { findFailoverMs, hasFailedOver } from "../../checker/run/outages.js";
+import { ifKnown, mayFailOver, WALK } from "../../checker/run/run-record.js";
+import { nameFault } from "../../nemesis/fault.js";
 import { explainUnsupported } from "../../nemesis/inject/capabilities.js";
 import { createDraw, interpolate, pickOne, shuffle } from "../../nemesis/schedule/draw.js";
 import { findStatedFailover } from "../core/database.js";
 import { isRegister } from "../core/test-spec.js";
 import {
+  type Action,
+  estimateDuration,
   findNeeds,
-  UNCOUNTED_MESSAGES,
+  hasLoad,
+  listFaults,
   type Measured,
   NO_FAULT,
   type PickTrial,
   type Plan,
+  type PlanFeedback,
   type Trial,
   type TrialResult,
-  type Action,
-  estimateDuration,
-  hasLoad,
-  listFaults,
-  type PlanFeedback,
+  UNCOUNTED_MESSAGES,
 } from "../core/trial.js";
 import {
   assumeLeader,
+  awaitWrites,
   type Cast,
   createCast,
   hasPowerFailures,
   type PlanInput,
-  awaitWrites,
   REVERT_ALL,
   USUAL_LOAD,
   wait,
 } from "./cast.js";
 import {
-  findDrawnNeeds,
-  hasSettings,
   drawOverlappingFaults,
   drawSingleFault,
+  findDrawnNeeds,
+  hasSettings,
 } from "./drawn-faults.js";
+import { saveRequests } from "./gate.js";
 import {
   actOnEachNode,
   CLIENT_SCRIPTS,
   HALF_DONE_WRITES,
   killAll,
-  listPowerFailures,
   LARGE,
   listHalfDoneWrites,
+  listPowerFailures,
   listSlowDiskCrashes,
   measureFailover,
   PLANNED_KINDS,
@@ -58,13 +63,8 @@ import {
   upgradeEachNode,
   writeLargeValues,
 } from "./scripts.js";
-import { saveRequests } from "./gate.js";
 import { drawWalk, listWalkKinds, WALKS } from "./walk.js";
 import { createNumbering } from "./written-plan.js";
-import { findFailoverMs, hasFailedOver } from "../../checker/run/outages.js";
-import { majorityOf } from "../../checker/base/quorum.js";
-import { WALK, ifKnown, mayFailOver } from "../../checker/run/run-record.js";
-import { nameFault } from "../../nemesis/fault.js";
 
 /** The calm time around the faults of a trial. About half of it comes before them. */
 const MARGIN_MS = 500;

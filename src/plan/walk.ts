@@ -11,7 +11,7 @@
 import * as fc from "fast-check";
 import { majorityOf } from "../../checker/base/quorum.js";
 import { deriveSeed } from "../../checker/base/random.js";
-import { WALK, mayFailOver } from "../../checker/run/run-record.js";
+import { mayFailOver, WALK } from "../../checker/run/run-record.js";
 import { definitionOf, type Fault } from "../../nemesis/fault.js";
 import { drawFaults } from "../../nemesis/schedule/draw-faults.js";
 import { completeGrudge, type Grudge } from "../../nemesis/schedule/grudge.js";

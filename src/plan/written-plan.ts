@@ -5,12 +5,12 @@
 
 import type { TimedFault } from "../../nemesis/fault.js";
 import {
+  type Action,
+  estimateDuration,
   findNeeds,
   NO_FAULT,
   type Plan,
   type Trial,
-  type Action,
-  estimateDuration,
 } from "../core/trial.js";
 import { wait } from "./cast.js";
 

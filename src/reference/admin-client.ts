@@ -5,8 +5,8 @@
 
 import { REAL_TIME } from "../../nemesis/index.js";
 import type { RunningNode } from "../cluster/node-program.js";
-import { ReplicaConnection } from "./connection.js";
 import type { AdminClient } from "./admin.js";
+import { ReplicaConnection } from "./connection.js";
 
 const CONNECT_TIMEOUT_MS = 1_000;
 

@@ -3,12 +3,12 @@
  * promote a leader.
  */
 
-import { poll } from "../../nemesis/timeout.js";
-import type { System, Time } from "../../nemesis/index.js";
 import { isArray, isObject } from "../../checker/base/json.js";
-import type { Json, NodeRequest, Request } from "./server/protocol/wire.js";
+import type { System, Time } from "../../nemesis/index.js";
+import { poll } from "../../nemesis/timeout.js";
 import type { RequestResult } from "./connection.js";
 import { leaderTerm } from "./leadership.js";
+import type { Json, NodeRequest, Request } from "./server/protocol/wire.js";
 
 /** Sends administrative requests to the nodes of a cluster. */
 export interface AdminClient {

@@ -10,9 +10,9 @@
 
 import { connect } from "node:net";
 import type { Duplex } from "node:stream";
+import type { ErrorName } from "../../checker/history/outcome.js";
 import type { Address } from "../core/endpoint.js";
 import type { NodeRequest, Reply, ReplyLine, Request } from "./server/protocol/wire.js";
-import type { ErrorName } from "../../checker/history/outcome.js";
 
 /** A reply, or the reason why there is none. */
 export type RequestResult =

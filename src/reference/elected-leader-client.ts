@@ -5,14 +5,14 @@
  * sent again.
  */
 
-import type { Json } from "../../checker/history/event.js";
-import type { Invocation } from "../workload/generator.js";
 import { isReadOnlyTxn } from "../../checker/base/micro-op.js";
-import type { TxnMapping } from "../workload/workload.js";
-import type { Request, Session } from "./server/protocol/wire.js";
-import type { Client, Completion } from "../core/client.js";
-import { LeaderRouter, type LeaderRouterOptions } from "./leader-router.js";
+import type { Json } from "../../checker/history/event.js";
 import { completionTypeOf } from "../../checker/history/outcome.js";
+import type { Client, Completion } from "../core/client.js";
+import type { Invocation } from "../workload/generator.js";
+import type { TxnMapping } from "../workload/workload.js";
+import { LeaderRouter, type LeaderRouterOptions } from "./leader-router.js";
+import type { Request, Session } from "./server/protocol/wire.js";
 
 export interface ElectedLeaderClientOptions extends LeaderRouterOptions {
   readonly timeoutMs: number;

@@ -7,10 +7,10 @@
  * timeout expires.
  */
 
-import type { Time } from "../../nemesis/index.js";
-import type { ReplicaError, Request } from "./server/protocol/wire.js";
-import type { RequestResult, Channel, Dial } from "./connection.js";
 import type { ErrorName } from "../../checker/history/outcome.js";
+import type { Time } from "../../nemesis/index.js";
+import type { Channel, Dial, RequestResult } from "./connection.js";
+import type { ReplicaError, Request } from "./server/protocol/wire.js";
 
 export interface LeaderRouterOptions {
   /** The node that is asked first. */

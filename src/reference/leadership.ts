@@ -1,7 +1,7 @@
 /** Which node leads a cluster, according to the health replies of the nodes. */
 
-import type { Json } from "../../checker/history/event.js";
 import { isObject } from "../../checker/base/json.js";
+import type { Json } from "../../checker/history/event.js";
 
 /** Reads from a node's health reply the term in which it leads. Null if it is not a leader. */
 export function leaderTerm(health: Json): number | null {

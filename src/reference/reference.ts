@@ -4,8 +4,9 @@
  * processes or a simulation, and opens clients.
  */
 
-import { DUMP } from "../../checker/history/operation.js";
+import { majorityOf } from "../../checker/base/quorum.js";
 import { toKebabCase } from "../../checker/base/text.js";
+import { DUMP } from "../../checker/history/operation.js";
 import type { FaultKind } from "../../nemesis/fault.js";
 import type { Time } from "../../nemesis/index.js";
 import { describePlacement } from "../cluster/cluster.js";
@@ -14,35 +15,34 @@ import type { Client } from "../core/client.js";
 import type {
   Choices,
   ClusterClients,
-  Database,
-  Placement,
   ConfiguredDatabase,
+  Database,
   DatabaseSupport,
+  Placement,
 } from "../core/database.js";
 import type { Guarantees } from "../core/guarantees.js";
 import type { NetworkKind } from "../core/network.js";
 import { type DatabaseInfo, isRegister } from "../core/test-spec.js";
-import { markPresetCall, type Given, formatValue } from "../option.js";
+import { formatValue, type Given, markPresetCall } from "../option.js";
 import type { TxnMapping } from "../workload/workload.js";
-import { findPlantedBug } from "./server/protocol/planted-bugs.js";
-import type { ProtocolConfig } from "./server/protocol/wire.js";
-import { startReferenceCluster } from "./start-cluster.js";
 import type { Dial } from "./connection.js";
 import { ElectedLeaderClient } from "./elected-leader-client.js";
-import { MATRIX_FAULTS } from "./modes/promises.js";
 import { scaleTimeout } from "./modes/mode.js";
-import { findMode, MODE_NAMES, modeOf, MODES } from "./modes/modes.js";
+import { findMode, MODE_NAMES, MODES, modeOf } from "./modes/modes.js";
+import { MATRIX_FAULTS } from "./modes/promises.js";
 import { RegisterClient } from "./register-client.js";
+import { findPlantedBug } from "./server/protocol/planted-bugs.js";
+import type { ProtocolConfig } from "./server/protocol/wire.js";
 import {
+  chooseTimeoutFactor,
+  configureStore,
   findModes,
   type ReferenceSettings,
-  configureStore,
-  chooseTimeoutFactor,
   type StoreConfig,
 } from "./settings.js";
 import { describeSimulatedSupport } from "./simulated-system.js";
+import { startReferenceCluster } from "./start-cluster.js";
 import { TxnClient } from "./txn-client.js";
-import { majorityOf } from "../../checker/base/quorum.js";
 
 export const REFERENCE = "reference";
 

@@ -1,11 +1,11 @@
 /** Client for read, write, cas and dump on the reference store, in modes without elections. */
 
 import type { Json } from "../../checker/history/event.js";
-import type { Invocation } from "../workload/generator.js";
-import type { Request } from "./server/protocol/wire.js";
-import type { Client, Completion } from "../core/client.js";
-import type { RequestResult, Channel, Dial } from "./connection.js";
 import { completionTypeOf } from "../../checker/history/outcome.js";
+import type { Client, Completion } from "../core/client.js";
+import type { Invocation } from "../workload/generator.js";
+import type { Channel, Dial, RequestResult } from "./connection.js";
+import type { Request } from "./server/protocol/wire.js";
 
 export interface RegisterClientOptions {
   /** The node that this client uses first. */

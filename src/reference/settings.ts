@@ -1,33 +1,33 @@
 /** The settings of the reference store, and the protocol that they configure. */
 
-import { toKebabCase, invalidValue } from "../../checker/base/text.js";
+import { invalidValue, toKebabCase } from "../../checker/base/text.js";
 import type { Placement } from "../core/database.js";
 import { nameNodes } from "../core/test-spec.js";
 import {
   choice,
-  option,
   defineType,
-  readMeta,
-  timeRange,
   duration,
-  ON_OFF,
-  type Inputs,
-  type Options,
-  type Option,
   findOption,
-  type Given,
   formatValue,
+  type Given,
+  type Inputs,
+  ON_OFF,
+  type Option,
+  type Options,
+  option,
+  readMeta,
   readOptions,
+  timeRange,
 } from "../option.js";
-import { findPlantedBug, type BugName, PLANTED_BUGS } from "./server/protocol/planted-bugs.js";
-import type { ProtocolConfig } from "./server/protocol/wire.js";
 import type { GOSSIP_SETTINGS } from "./modes/gossip.js";
 import type { LEADER_SETTINGS } from "./modes/leader.js";
-import { MODE_OPTIONS, scaleTimeout, readModeSettings } from "./modes/mode.js";
-import { findMode, MODE_NAMES, type ModeName, MODES } from "./modes/modes.js";
+import { MODE_OPTIONS, readModeSettings, scaleTimeout } from "./modes/mode.js";
+import { findMode, MODE_NAMES, MODES, type ModeName } from "./modes/modes.js";
 import type { QUORUM_SETTINGS } from "./modes/quorum.js";
 import type { RAFT_SETTINGS } from "./modes/raft.js";
 import type { SEQUENCER_SETTINGS } from "./modes/sequencer.js";
+import { type BugName, findPlantedBug, PLANTED_BUGS } from "./server/protocol/planted-bugs.js";
+import type { ProtocolConfig } from "./server/protocol/wire.js";
 
 /** Explains an unknown mode. If the word is the value of a setting, suggests that setting. */
 function explainMode(word: string): string {

@@ -12,12 +12,12 @@ import { setImmediate as turn } from "node:timers/promises";
 import { CLIENTS, type System, type Time } from "../../nemesis/index.js";
 import type { LinkName } from "../../nemesis/system.js";
 import type { TestCluster } from "../core/test-cluster.js";
+import type { Channel, Dial, RequestResult } from "./connection.js";
+import { modeOf } from "./modes/modes.js";
 import { createCore } from "./server/create-core.js";
 import type { BugName } from "./server/protocol/planted-bugs.js";
 import { Simulation, type SimulationOptions } from "./server/protocol/simulate.js";
 import type { ProtocolConfig, Request } from "./server/protocol/wire.js";
-import type { RequestResult, Channel, Dial } from "./connection.js";
-import { modeOf } from "./modes/modes.js";
 import { createSimulatedSystem } from "./simulated-system.js";
 
 export interface SimulatedClusterOptions {

@@ -12,11 +12,11 @@ import type {
 import { sampleDelayMs } from "../../nemesis/network/latency.js";
 import { MessageCounter } from "../../nemesis/network/message-counter.js";
 import type { LinkCounters } from "../../nemesis/system.js";
-import type { Simulation } from "./server/protocol/simulate.js";
-import type { Reply } from "./server/protocol/wire.js";
 import { type AdminClient, createAdminActions } from "./admin.js";
 import { latestLeader, leaderTerm } from "./leadership.js";
 import type { Leadership } from "./modes/mode.js";
+import type { Simulation } from "./server/protocol/simulate.js";
+import type { Reply } from "./server/protocol/wire.js";
 
 export interface SimulatedSystemOptions {
   readonly sim: Simulation;

@@ -9,13 +9,13 @@ import { createPlainHardware } from "../cluster/node-hardware.js";
 import type { NodeProgram } from "../cluster/node-program.js";
 import { createReferenceFaults } from "../cluster/reference-hardware.js";
 import type { Address } from "../core/endpoint.js";
-import type { BugName } from "./server/protocol/planted-bugs.js";
-import type { NodeConfig, ProtocolConfig } from "./server/protocol/wire.js";
-import { createAdminClient } from "./admin-client.js";
 import { createAdminActions } from "./admin.js";
+import { createAdminClient } from "./admin-client.js";
 import { type Dial, ReplicaConnection } from "./connection.js";
 import { latestLeader, leaderTerm } from "./leadership.js";
 import { modeOf } from "./modes/modes.js";
+import type { BugName } from "./server/protocol/planted-bugs.js";
+import type { NodeConfig, ProtocolConfig } from "./server/protocol/wire.js";
 
 interface ReferenceOptions {
   /**

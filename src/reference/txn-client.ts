@@ -1,13 +1,13 @@
 /** Client for transactions on the reference store in leader mode without failover. */
 
-import type { Invocation } from "../workload/generator.js";
-import { isReadOnlyTxn, type MicroOp } from "../../checker/base/micro-op.js";
-import type { TxnMapping } from "../workload/workload.js";
-import type { Request } from "./server/protocol/wire.js";
-import type { Client, Completion } from "../core/client.js";
-import type { Channel, Dial } from "./connection.js";
-import { type ErrorName, completionTypeOf } from "../../checker/history/outcome.js";
 import { isArray } from "../../checker/base/json.js";
+import { isReadOnlyTxn, type MicroOp } from "../../checker/base/micro-op.js";
+import { completionTypeOf, type ErrorName } from "../../checker/history/outcome.js";
+import type { Client, Completion } from "../core/client.js";
+import type { Invocation } from "../workload/generator.js";
+import type { TxnMapping } from "../workload/workload.js";
+import type { Channel, Dial } from "./connection.js";
+import type { Request } from "./server/protocol/wire.js";
 
 export interface TxnClientOptions {
   /** The only node that accepts transactions with writes. */

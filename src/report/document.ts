@@ -4,7 +4,7 @@
  */
 
 import { createHash } from "node:crypto";
-import { html, type Html, trusted } from "./chart/html.js";
+import { type Html, html, trusted } from "./chart/html.js";
 import { type PageSummary, renderPageSummary } from "./page-summary.js";
 import { readStyle } from "./style.js";
 

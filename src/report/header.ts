@@ -1,6 +1,6 @@
 /** The bar at the top of every page. */
 
-import { type Content, html, type Html, EMPTY_HTML } from "./chart/html.js";
+import { type Content, EMPTY_HTML, type Html, html } from "./chart/html.js";
 
 /** Renders the bar. `actions` are the links and buttons at its end. */
 export const renderHeader = (title: Content, actions: Content = EMPTY_HTML): Html =>

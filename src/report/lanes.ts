@@ -5,12 +5,12 @@
 
 import type { History } from "../../checker/history/operation.js";
 import { listLeaderships } from "../../checker/run/leaders.js";
+import { describeKeys } from "../../checker/run/outages.js";
 import { listTrials, readRunRecord } from "../../checker/run/run-record.js";
-import { collectFaults, type RecordedFault } from "../diagnosis/spans.js";
-import type { NodeState } from "./plot-legend.js";
 import { readCutLinks } from "../../nemesis/absent-nodes.js";
 import { areClients } from "../../nemesis/schedule/target-fields.js";
-import { describeKeys } from "../../checker/run/outages.js";
+import { collectFaults, type RecordedFault } from "../diagnosis/spans.js";
+import type { NodeState } from "./plot-legend.js";
 
 export interface Lanes {
   /**

@@ -10,7 +10,7 @@
 import { sumBy } from "es-toolkit";
 import { clientOf, type History, type Operation } from "../../checker/history/operation.js";
 import { classifyOperations } from "../../checker/run/samples.js";
-import { truncate, formatOperation, toShownOperation } from "../diagnosis/format.js";
+import { formatOperation, toShownOperation, truncate } from "../diagnosis/format.js";
 
 const COLUMNS = [
   "invoked",

@@ -1,18 +1,28 @@
 /** Builds the data of a report page from config, faults, history, verdict and messages. */
 
-import { chooseCommand } from "../core/test-spec.js";
 import { formatCount } from "../../checker/base/text.js";
+import type { CheckerName } from "../../checker/checker-names.js";
+import { findDetails } from "../../checker/checks.js";
 import type { History } from "../../checker/history/operation.js";
-import { implies, LEVELS as ISOLATION_LEVELS } from "../../checker/isolation/levels.js";
+import type { IsolationDetails } from "../../checker/isolation/details.js";
+import { LEVELS as ISOLATION_LEVELS, implies } from "../../checker/isolation/levels.js";
 import { isEvidence } from "../../checker/judge.js";
-import type { PerformanceDetails } from "../../checker/run/performance-details.js";
 import { measurePerformance } from "../../checker/run/performance.js";
+import type { PerformanceDetails } from "../../checker/run/performance-details.js";
+import { listTrials, readRunRecord } from "../../checker/run/run-record.js";
 import { groupSituations } from "../../checker/run/situations.js";
 import { finishSentence, joinSentences, type Sentence } from "../../checker/sentence.js";
-import { toValidity, type CheckResult } from "../../checker/verdict.js";
+import type { StalenessDetails } from "../../checker/staleness/details.js";
+import { type CheckResult, toValidity } from "../../checker/verdict.js";
+import { readCutLinks, readTargets } from "../../nemesis/absent-nodes.js";
 import type { FaultKind } from "../../nemesis/fault.js";
 import type { RecordedMessage } from "../core/message.js";
 import type { RunConfig } from "../core/test-spec.js";
+import { chooseCommand } from "../core/test-spec.js";
+import { groupCuts } from "../diagnosis/cuts.js";
+import { describeNemesis, describeStore, describeWorkload } from "../diagnosis/describe.js";
+import { listUndecided } from "../diagnosis/diagnosis-text.js";
+import { describeRecordedFault } from "../diagnosis/fault-text.js";
 import {
   capitalize,
   formatDuration,
@@ -21,33 +31,23 @@ import {
   formatStart,
   truncate,
 } from "../diagnosis/format.js";
-import { collectFaults, endOfHistory, type RecordedFault } from "../diagnosis/spans.js";
-import { describeNemesis, describeStore, describeWorkload } from "../diagnosis/describe.js";
-import { describeRecordedFault } from "../diagnosis/fault-text.js";
-import { listUndecided } from "../diagnosis/diagnosis-text.js";
-import { describeLanes } from "./lanes.js";
 import { chooseMessageFormat } from "../diagnosis/message-format.js";
 import { listMessages, type MessageFormat } from "../diagnosis/messages.js";
 import { ADVICE } from "../diagnosis/next-step.js";
-import { packOperations, type PackedOperations } from "./packed.js";
-import type { Check, FaultOnPage, MessageOnPage, Payload, StaleReads, Summary } from "./payload.js";
-import { groupCuts } from "../diagnosis/cuts.js";
-import type { ReportInput } from "./report-input.js";
+import { findReached, outlineVerdict } from "../diagnosis/outline.js";
+import { collectFaults, endOfHistory, type RecordedFault } from "../diagnosis/spans.js";
+import type { TrialTable } from "../diagnosis/trial-table.js";
 import {
-  diagnose,
   type Diagnosis,
+  diagnose,
   type IllustratedViolation,
   levelName,
   proofOf,
 } from "../diagnosis/violations.js";
-import type { TrialTable } from "../diagnosis/trial-table.js";
-import { listTrials, readRunRecord } from "../../checker/run/run-record.js";
-import { findReached, outlineVerdict } from "../diagnosis/outline.js";
-import { readCutLinks, readTargets } from "../../nemesis/absent-nodes.js";
-import { findDetails } from "../../checker/checks.js";
-import type { IsolationDetails } from "../../checker/isolation/details.js";
-import type { StalenessDetails } from "../../checker/staleness/details.js";
-import type { CheckerName } from "../../checker/checker-names.js";
+import { describeLanes } from "./lanes.js";
+import { type PackedOperations, packOperations } from "./packed.js";
+import type { Check, FaultOnPage, MessageOnPage, Payload, StaleReads, Summary } from "./payload.js";
+import type { ReportInput } from "./report-input.js";
 
 export interface PageContent {
   readonly payload: Payload;

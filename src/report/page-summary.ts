@@ -6,7 +6,7 @@
 import * as z from "zod";
 import { parseJson } from "../../checker/base/json.js";
 import { truncate } from "../diagnosis/format.js";
-import { html, type Html, trusted } from "./chart/html.js";
+import { type Html, html, trusted } from "./chart/html.js";
 
 /** The name of each kind of page in its directory. */
 export const PAGE_FILES = {

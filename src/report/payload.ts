@@ -6,15 +6,15 @@
 import type { Untested } from "../../checker/run/completion.js";
 import type { ByKind, FaultImpact, TimeRange } from "../../checker/run/performance-details.js";
 import type { SituationGroup } from "../../checker/run/situations.js";
+import type { Sentence } from "../../checker/sentence.js";
 import type { Validity } from "../../checker/verdict.js";
 import type { DatabaseInfo } from "../core/test-spec.js";
-import type { Lanes } from "./lanes.js";
-import type { PackedOperations } from "./packed.js";
 import type { Cut } from "../diagnosis/cuts.js";
-import type { NodeLog } from "./report-input.js";
-import type { Sentence } from "../../checker/sentence.js";
 import type { Trace } from "../diagnosis/trace.js";
 import type { IllustratedViolation } from "../diagnosis/violations.js";
+import type { Lanes } from "./lanes.js";
+import type { PackedOperations } from "./packed.js";
+import type { NodeLog } from "./report-input.js";
 
 export interface Payload {
   readonly status: Validity;

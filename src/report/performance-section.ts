@@ -14,12 +14,12 @@ import {
   describeUnsent,
   FEW_SAMPLES_NOTE,
   formatLatency,
-  NOT_MEASURED,
   hidesOutage,
+  NOT_MEASURED,
   STALLED,
 } from "../../checker/run/performance-text.js";
 import { formatDuration, formatPercent, formatRate, truncate } from "../diagnosis/format.js";
-import { EMPTY_HTML, html, type Html } from "./chart/html.js";
+import { EMPTY_HTML, type Html, html } from "./chart/html.js";
 import { OUTCOMES, PERCENTILES } from "./plot-legend.js";
 
 const NAMES = { read: "Reads", write: "Writes" } as const;

@@ -7,13 +7,15 @@
  * must both be visible.
  */
 
+import { formatCount } from "../../checker/base/text.js";
 import { assignRows, nameRow } from "../../checker/counterexample/picture.js";
 import { REJECTED, tabulateOrder } from "../../checker/counterexample/steps.js";
 import type { Json } from "../../checker/history/event.js";
 import { findAnsweringNode } from "../../checker/history/operation.js";
 import type { ShownTransaction } from "../../checker/isolation/details.js";
 import type { LongestOrder, ShownOperation } from "../../checker/linearizability/details.js";
-import { type Content, EMPTY_HTML, html, type Html } from "./chart/html.js";
+import { isPredicateStep, isReadStep } from "../../checker/model/signatures.js";
+import { markKey, sentenceText } from "../../checker/sentence.js";
 import {
   formatDuration,
   formatJson,
@@ -22,11 +24,9 @@ import {
   formatPredicate,
   truncate,
 } from "../diagnosis/format.js";
-import { isPredicateStep, isReadStep } from "../../checker/model/signatures.js";
-import { formatCount } from "../../checker/base/text.js";
-import type { FaultOnPage, Payload } from "./payload.js";
-import { markKey, sentenceText } from "../../checker/sentence.js";
 import type { IllustratedViolation, Picture, Violation } from "../diagnosis/violations.js";
+import { type Content, EMPTY_HTML, type Html, html } from "./chart/html.js";
+import type { FaultOnPage, Payload } from "./payload.js";
 
 // All positions and sizes in this file are in pixels.
 

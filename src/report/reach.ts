@@ -5,7 +5,7 @@
 
 import type { Cut } from "../diagnosis/cuts.js";
 import { truncate } from "../diagnosis/format.js";
-import { html, type Html } from "./chart/html.js";
+import { type Html, html } from "./chart/html.js";
 
 export const drawNodes = (nodes: readonly string[]): Html =>
   html`<span class="nodes">${truncate(nodes.join(" "), 60)}</span>`;

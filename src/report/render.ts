@@ -2,17 +2,17 @@
 
 import { formatCount } from "../../checker/base/text.js";
 import { measurePerformance } from "../../checker/run/performance.js";
-import { type Html, html } from "./chart/html.js";
-import type { PackedOperations } from "./packed.js";
-import { buildPageContent } from "./page-data.js";
 import { describeSubject, type Subject } from "../diagnosis/describe.js";
 import { truncate } from "../diagnosis/format.js";
 import { type Score, scoreVerdict } from "../diagnosis/scorecard.js";
+import { type Html, html } from "./chart/html.js";
 import { renderVerdictIcon } from "./chart/verdict-icon.js";
-import { NODE_STATES } from "./plot-legend.js";
 import { renderHeader } from "./header.js";
+import type { PackedOperations } from "./packed.js";
+import { buildPageContent } from "./page-data.js";
 import type { Payload } from "./payload.js";
 import { renderPerformance } from "./performance-section.js";
+import { NODE_STATES } from "./plot-legend.js";
 import type { ReportInput, RunVerdict } from "./report-input.js";
 import {
   describeExample,

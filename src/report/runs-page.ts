@@ -1,7 +1,7 @@
 /** The parts of the pages about many runs: suites, sweeps and campaigns. They need no script. */
 
 import { formatStart } from "../diagnosis/format.js";
-import { type Content, html, type Html } from "./chart/html.js";
+import { type Content, type Html, html } from "./chart/html.js";
 import { renderVerdictIcon } from "./chart/verdict-icon.js";
 import { renderDocument } from "./document.js";
 import { renderHeader } from "./header.js";

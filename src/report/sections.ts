@@ -6,9 +6,15 @@
 import type { Json } from "../../checker/base/json.js";
 import type { ShownTransaction } from "../../checker/isolation/details.js";
 import type { ShownOperation } from "../../checker/linearizability/details.js";
+import { isPredicateStep } from "../../checker/model/signatures.js";
 import type { FaultImpact } from "../../checker/run/performance-details.js";
 import { NOT_MEASURED } from "../../checker/run/performance-text.js";
-import { isPredicateStep } from "../../checker/model/signatures.js";
+import {
+  answeringNodePhrase,
+  markKey,
+  type Phrase,
+  type Sentence,
+} from "../../checker/sentence.js";
 import {
   capitalize,
   formatDuration,
@@ -18,17 +24,15 @@ import {
   formatPredicate,
   formatTime,
 } from "../diagnosis/format.js";
-import { type Content, EMPTY_HTML, html, type Html } from "./chart/html.js";
+import type { Picture, Violation } from "../diagnosis/violations.js";
+import { type Content, EMPTY_HTML, type Html, html } from "./chart/html.js";
 import { renderVerdictIcon } from "./chart/verdict-icon.js";
 import type { Check, FaultOnPage, Payload, Summary } from "./payload.js";
 import { drawViolation } from "./picture.js";
 import { drawCut, drawNodes } from "./reach.js";
-import { answeringNodePhrase, type Phrase, type Sentence } from "../../checker/sentence.js";
-import type { Picture, Violation } from "../diagnosis/violations.js";
 import { renderPhrase, renderSentence } from "./sentence.js";
 import { renderStoryLanes, renderStorySteps } from "./story-section.js";
 import { renderTrace } from "./trace-section.js";
-import { markKey } from "../../checker/sentence.js";
 
 /** The headline after the verdict. */
 export const describeHeadline = ({ violations, summary }: Payload): string =>

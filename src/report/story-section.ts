@@ -4,7 +4,7 @@ import { formatCount } from "../../checker/base/text.js";
 import { formatTime } from "../diagnosis/format.js";
 import type { StoryEvent, StoryStep } from "../diagnosis/story.js";
 import type { Trace } from "../diagnosis/trace.js";
-import { type Content, html, type Html } from "./chart/html.js";
+import { type Content, type Html, html } from "./chart/html.js";
 import type { Payload } from "./payload.js";
 import { renderSentence } from "./sentence.js";
 import { highlightNames } from "./trace-section.js";

@@ -6,7 +6,7 @@
 import { formatCount } from "../../checker/base/text.js";
 import { capitalize, formatTime, matchNames } from "../diagnosis/format.js";
 import type { Trace, TraceLine } from "../diagnosis/trace.js";
-import { type Content, EMPTY_HTML, html, type Html } from "./chart/html.js";
+import { type Content, EMPTY_HTML, type Html, html } from "./chart/html.js";
 import type { Payload } from "./payload.js";
 import { drawCut } from "./reach.js";
 

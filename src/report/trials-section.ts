@@ -6,6 +6,13 @@
 import { countEach } from "../../checker/base/lists.js";
 import type { History } from "../../checker/history/operation.js";
 import {
+  describeKeys,
+  findFailoverMs,
+  listOutages,
+  type Outage,
+} from "../../checker/run/outages.js";
+import { measurePerformance } from "../../checker/run/performance.js";
+import {
   type FaultImpact,
   OPERATION_KINDS,
   type OperationKind,
@@ -13,19 +20,12 @@ import {
   type Service,
 } from "../../checker/run/performance-details.js";
 import { hidesOutage, NOT_RETRIED, STALLED } from "../../checker/run/performance-text.js";
-import { measurePerformance } from "../../checker/run/performance.js";
 import { listTrials } from "../../checker/run/run-record.js";
 import { formatDuration, formatNumber, truncate } from "../diagnosis/format.js";
 import { explainTable, listTableCells, type TrialTable } from "../diagnosis/trial-table.js";
-import { type Content, EMPTY_HTML, html, type Html } from "./chart/html.js";
+import { type Content, EMPTY_HTML, type Html, html } from "./chart/html.js";
 import type { FaultOnPage } from "./payload.js";
 import { drawFault, formatRecovery } from "./sections.js";
-import {
-  describeKeys,
-  listOutages,
-  findFailoverMs,
-  type Outage,
-} from "../../checker/run/outages.js";
 
 /**
  * The table shows only a few faults, because a trial may have hundreds. The timeline has them all.

@@ -6,11 +6,11 @@
  * operation at one node. The home of a client is the node to which it is assigned.
  */
 
+import { isErrorOf, isRefusal } from "../../checker/history/outcome.js";
 import type { Baseline, FailedService, Service } from "../../checker/run/run-record.js";
 import { describeFailure, isConditional } from "../../checker/run/services.js";
-import { UNKNOWN_NODE, homeOfThread } from "../core/client.js";
+import { homeOfThread, UNKNOWN_NODE } from "../core/client.js";
 import { countMissing } from "../core/log.js";
-import { isErrorOf, isRefusal } from "../../checker/history/outcome.js";
 import { findLeader, lookForLeader } from "./find-leader.js";
 import { PROBE_PREFIX, type ProbeClient, type Prober } from "./prober.js";
 import { type ConnectedRun, LOAD_SHARE } from "./run-context.js";

@@ -15,8 +15,8 @@ import type { Log } from "../core/log.js";
 import type { TestSpec } from "../core/test-spec.js";
 import { type FaultNeeds, mergeNeeds, NO_NEEDS } from "../core/trial.js";
 import { createDirectory } from "../directory/create-run.js";
-import { createJournal, type JournalFile } from "./journals.js";
 import { hideSecretsInLogs } from "../directory/node-logs.js";
+import { createJournal, type JournalFile } from "./journals.js";
 
 /** One cluster from its start to its stop, with its directory and its undo journal. */
 export class ClusterSession {

@@ -13,22 +13,22 @@
 import { sumBy } from "es-toolkit";
 import type { Json } from "../../checker/base/json.js";
 import { checkConvergence } from "../../checker/run/convergence.js";
-import type { ReplicaWait, FailedService } from "../../checker/run/run-record.js";
+import type { FailedService, ReplicaWait } from "../../checker/run/run-record.js";
 import { sleepUntil } from "../../nemesis/timeout.js";
+import { findConvergenceLimit } from "../core/expectation.js";
 import type { WaitState } from "../core/log.js";
 import { PROBE_PREFIX } from "./prober.js";
 import { recordLost } from "./recovery.js";
 import { CLIENTS_PER_NODE, identify, type Replicas } from "./replicas.js";
 import type { Run } from "./run-context.js";
 import {
+  announceWait,
   chooseProgressPatience,
   chooseRecoveryPatience,
   SHORT_PATIENCE_MS,
   waitFor,
-  announceWait,
 } from "./wait-for.js";
 import { checkDisk } from "./watches.js";
-import { findConvergenceLimit } from "../core/expectation.js";
 
 /** Replicas that keep changing for this many times the patience count as never coming to rest. */
 const PATIENCES_MAX = 6;

@@ -5,10 +5,10 @@
  * operations would appear to be concurrent that were not, and the checkers would miss violations.
  */
 
-import type { Client, Completion, OpenClient } from "../core/client.js";
 import { REAL_TIME, type Time } from "../../nemesis/time.js";
-import type { GeneratorContext, Generator, Invocation } from "../workload/generator.js";
+import type { Client, Completion, OpenClient } from "../core/client.js";
 import type { HistoryWriter } from "../directory/history-writer.js";
+import type { Generator, GeneratorContext, Invocation } from "../workload/generator.js";
 
 export interface InterpretOptions {
   readonly generator: Generator;

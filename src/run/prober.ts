@@ -1,9 +1,9 @@
 /** Sends probes: writes and reads of single keys outside of the history, which test a node. */
 
 import type { OpEvent } from "../../checker/history/event.js";
+import { isErrorOf } from "../../checker/history/outcome.js";
 import type { Client, Completion } from "../core/client.js";
 import type { ClusterClients } from "../core/database.js";
-import { isErrorOf } from "../../checker/history/outcome.js";
 import type { Op } from "../workload/generate-ops.js";
 import type { Probe, TxnMapping } from "../workload/workload.js";
 

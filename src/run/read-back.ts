@@ -4,11 +4,11 @@
  */
 
 import type { Json, OpEvent } from "../../checker/history/event.js";
+import { isMismatchError } from "../../checker/history/outcome.js";
 import type { FailedService } from "../../checker/run/run-record.js";
 import { describeFailure } from "../../checker/run/services.js";
 import { effectsOf } from "../../checker/run/tested.js";
 import { createDraw, shuffle } from "../../nemesis/schedule/draw.js";
-import { isMismatchError } from "../../checker/history/outcome.js";
 import type { Trial } from "../core/trial.js";
 import type { Generator } from "../workload/generator.js";
 import type { Workload } from "../workload/workload.js";
@@ -18,11 +18,11 @@ import { recordLost } from "./recovery.js";
 import { chooseReplicas, followLeader, type Replicas } from "./replicas.js";
 import type { Run } from "./run-context.js";
 import {
+  announceWait,
   chooseProgressPatience,
   chooseRecoveryPatience,
-  waitFor,
-  announceWait,
   findRecoveryLimit,
+  waitFor,
 } from "./wait-for.js";
 
 /**

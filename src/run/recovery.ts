@@ -18,13 +18,13 @@ import { homeOfThread } from "../core/client.js";
 import { countMissing, type WaitState } from "../core/log.js";
 import { LOAD_SHARE, type Run } from "./run-context.js";
 import {
+  announceWait,
+  chooseProgressPatience,
   chooseRecoveryPatience,
   findRecoveryLimit,
   listUnserved,
-  waitFor,
-  announceWait,
-  chooseProgressPatience,
   SHORT_PATIENCE_MS,
+  waitFor,
 } from "./wait-for.js";
 import { checkDisk } from "./watches.js";
 

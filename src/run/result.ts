@@ -2,8 +2,8 @@
 
 import type { History } from "../../checker/history/operation.js";
 import type { RunVerdict } from "../../checker/judge.js";
-import type { RunConfig, TestSpec } from "../core/test-spec.js";
 import type { JudgedRun } from "../check/judge-run.js";
+import type { RunConfig, TestSpec } from "../core/test-spec.js";
 
 /** The outcome of a run. */
 export interface FinishedRun extends JudgedRun {

@@ -5,27 +5,27 @@
  */
 
 import { errorMessage } from "../../checker/base/text.js";
-import type { Baseline, RunStarted, Failover } from "../../checker/run/run-record.js";
+import type { History } from "../../checker/history/operation.js";
+import type { Baseline, Failover, RunStarted } from "../../checker/run/run-record.js";
 import { effectsOf } from "../../checker/run/tested.js";
 import type { System, Time, UndoJournal } from "../../nemesis/index.js";
 import { nameClient } from "../../nemesis/system.js";
 import { NodeStartError } from "../cluster/node.js";
-import { type StartedDatabase, WRITES_UNTIL_SNAPSHOT } from "../core/database.js";
 import { homeOfThread } from "../core/client.js";
+import { type StartedDatabase, WRITES_UNTIL_SNAPSHOT } from "../core/database.js";
+import { createLoad } from "../core/load.js";
 import type { Log } from "../core/log.js";
 import type { Learned, RunObserver } from "../core/observer.js";
-import { isRegister, needsSessions, hasStandardTrials } from "../core/test-spec.js";
-import { type Plan, type Trial, type PickTrial, isWait } from "../core/trial.js";
-import { createLoad } from "../core/load.js";
-import { findProbe, type WorkloadParameters } from "../workload/workload.js";
+import type { ResolvedTest } from "../core/resolved-test.js";
+import { hideSecrets } from "../core/secrets.js";
+import { hasStandardTrials, isRegister, needsSessions } from "../core/test-spec.js";
+import { isWait, type PickTrial, type Plan, type Trial } from "../core/trial.js";
 import type { HistoryWriter } from "../directory/history-writer.js";
+import { findProbe, type WorkloadParameters } from "../workload/workload.js";
 import { ClientThreads } from "./interpreter.js";
 import { Pacer } from "./pacer.js";
-import { Prober, type ProbeKind } from "./prober.js";
+import { type ProbeKind, Prober } from "./prober.js";
 import { RunTracker } from "./run-tracker.js";
-import { hideSecrets } from "../core/secrets.js";
-import type { History } from "../../checker/history/operation.js";
-import type { ResolvedTest } from "../core/resolved-test.js";
 
 /** What the caller of `runTrials` provides. */
 export interface RunInput extends Omit<ResolvedTest, "loaded">, StartedDatabase {

@@ -1,11 +1,11 @@
 /** What the run loop needs to know besides the test. */
 
+import type { MessageRetention } from "../check/judge-run.js";
 import type { CommandEvent } from "../cluster/commands.js";
 import type { RemoteHost } from "../cluster/remote-host.js";
-import type { RunObserver, Learned } from "../core/observer.js";
+import type { Learned, RunObserver } from "../core/observer.js";
 import type { SuiteTestReference } from "../core/test-spec.js";
 import type { ClusterKeeper } from "./cluster-session.js";
-import type { MessageRetention } from "../check/judge-run.js";
 
 export interface RunOptions {
   readonly out: string;

@@ -11,20 +11,20 @@ import {
   type RunEvent,
 } from "../../checker/history/event.js";
 import { isDump } from "../../checker/history/operation.js";
+import { isErrorOf, isMismatchError, isRefusal } from "../../checker/history/outcome.js";
+import { Timeline } from "../../checker/run/outages.js";
+import type { OperationKind } from "../../checker/run/performance-details.js";
 import { type Baseline, fieldsOf, nodeExit, type Service } from "../../checker/run/run-record.js";
+import { TIMEOUT_MIN_MS } from "../../checker/run/samples.js";
 import {
   ANY_OPERATION,
   ANY_UPDATE,
   listRefusalKinds,
   listServiceKinds,
 } from "../../checker/run/services.js";
-import type { OperationKind } from "../../checker/run/performance-details.js";
-import { TIMEOUT_MIN_MS } from "../../checker/run/samples.js";
 import { effectsOf } from "../../checker/run/tested.js";
-import { isErrorOf, isMismatchError, isRefusal } from "../../checker/history/outcome.js";
 import type { Workload } from "../workload/workload.js";
 import { Ledger } from "./ledger.js";
-import { Timeline } from "../../checker/run/outages.js";
 
 /** The latest failure of a service. `time` is that of the history, ns. */
 interface Failure {

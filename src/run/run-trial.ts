@@ -6,46 +6,46 @@
  */
 
 import { formatNumber } from "../../checker/base/text.js";
+import type { OpEvent } from "../../checker/history/event.js";
+import { findFailoverMs, hasFailedOver, type Outage } from "../../checker/run/outages.js";
 import {
-  type TrialStart,
-  type Remark,
   ifKnown,
   mayFailOver,
+  type Remark,
+  type TrialStart,
 } from "../../checker/run/run-record.js";
-import { restrictFault } from "../../nemesis/schedule/restrict-fault.js";
-import type { OpEvent } from "../../checker/history/event.js";
 import { ANY_UPDATE } from "../../checker/run/services.js";
+import { restrictFault } from "../../nemesis/schedule/restrict-fault.js";
+import { sleepUntil } from "../../nemesis/timeout.js";
+import { homeOfThread } from "../core/client.js";
 import { FAILOVER_MS } from "../core/database.js";
 import { fitToDatabase } from "../core/load.js";
-import type { RequestKind } from "../workload/generator.js";
 import { countMissing } from "../core/log.js";
 import {
+  type Action,
+  type ActionOf,
+  hasAction,
+  isWait,
+  type Load,
   listFaults,
   listRoles,
   type Trial,
   type TrialResult,
-  type Action,
-  type Load,
   UNCOUNTED_MESSAGES,
-  isWait,
-  type ActionOf,
-  hasAction,
 } from "../core/trial.js";
+import type { RequestKind } from "../workload/generator.js";
 import { findFixedLeader, findLeader, noteLeader } from "./find-leader.js";
 import { interpret } from "./interpreter.js";
+import { probeKeys, probeLastKeys } from "./probe-keys.js";
 import { awaitRecovery } from "./recovery.js";
 import type { Run } from "./run-context.js";
+import { TrialFaults } from "./trial-faults.js";
 import {
   chooseProgressPatience,
   chooseRecoveryPatience,
-  waitFor,
   SHORT_PATIENCE_MS,
+  waitFor,
 } from "./wait-for.js";
-import { probeKeys, probeLastKeys } from "./probe-keys.js";
-import { TrialFaults } from "./trial-faults.js";
-import { sleepUntil } from "../../nemesis/timeout.js";
-import { homeOfThread } from "../core/client.js";
-import { findFailoverMs, hasFailedOver, type Outage } from "../../checker/run/outages.js";
 
 export interface TrialOutcome extends Pick<TrialResult, "effective" | "outages"> {
   /** The actions that began. */

@@ -8,28 +8,28 @@
  */
 
 import { setMaxListeners } from "node:events";
+import { formatDuration, formatList } from "../../checker/base/text.js";
+import { findFailoverMs, hasFailedOver, type Outage } from "../../checker/run/outages.js";
+import { type Failover, ifKnown, mayFailOver, type Remark } from "../../checker/run/run-record.js";
 import { listSilentNodes } from "../../checker/run/services.js";
+import { countSituations, LONG_MS, listMissed } from "../../checker/run/situations.js";
 import { findStatedFailover } from "../core/database.js";
-import { listFaults, type Trial, type Plan } from "../core/trial.js";
+import { listFaults, type Plan, type Trial } from "../core/trial.js";
+import { wait } from "../plan/cast.js";
+import { createNumbering } from "../plan/written-plan.js";
 import { measureBaseline } from "./baseline.js";
+import { PROBE_KEYS } from "./prober.js";
 import { readBack, readBackAll } from "./read-back.js";
 import {
   beginRun,
   connectClients,
+  mustReachAims,
   prepareRun,
   type Run,
   type RunInput,
-  mustReachAims,
 } from "./run-context.js";
 import { runTrial, type TrialOutcome } from "./run-trial.js";
 import { ExitWatch, watchLateness, watchLeader } from "./watches.js";
-import { findFailoverMs, hasFailedOver, type Outage } from "../../checker/run/outages.js";
-import { countSituations, listMissed, LONG_MS } from "../../checker/run/situations.js";
-import { type Failover, type Remark, mayFailOver, ifKnown } from "../../checker/run/run-record.js";
-import { formatDuration, formatList } from "../../checker/base/text.js";
-import { PROBE_KEYS } from "./prober.js";
-import { createNumbering } from "../plan/written-plan.js";
-import { wait } from "../plan/cast.js";
 
 /**
  * Measures the baseline, runs the trials of the plan, and reads everything back. All events are

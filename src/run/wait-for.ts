@@ -5,7 +5,7 @@
  * accuse the database is to report that it did not recover, which needs the longest patience.
  */
 
-import { type Service, ifKnown } from "../../checker/run/run-record.js";
+import { ifKnown, type Service } from "../../checker/run/run-record.js";
 import { describeFailure } from "../../checker/run/services.js";
 import { sleepUntil } from "../../nemesis/timeout.js";
 import { FAILOVER_MS } from "../core/database.js";

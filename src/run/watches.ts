@@ -3,13 +3,13 @@
  * the machine.
  */
 
+import { TICK_MS } from "../../checker/run/machine.js";
 import type { NodeExit } from "../../checker/run/run-record.js";
 import { sleepUntil } from "../../nemesis/timeout.js";
 import { READ_ONLY, READ_ONLY_ADVICE } from "../cluster/node-files.js";
 import { describeFullDisk, isDiskFull } from "../directory/full-disk.js";
 import { noteLeader, reportsLeader } from "./find-leader.js";
 import type { ConnectedRun, Run } from "./run-context.js";
-import { TICK_MS } from "../../checker/run/machine.js";
 
 /** Collects the exits of nodes from the beginning, and records them once the history has begun. */
 export class ExitWatch {

@@ -3,6 +3,8 @@
 import * as z from "zod";
 import { toKebabCase } from "../../checker/base/text.js";
 import { launchTemplate } from "../cluster/launch.js";
+import { TEST_OPTIONS } from "../config/options.js";
+import { SHARED_FIELDS, suiteSchema } from "../config/suite.js";
 import { databaseDefinition } from "../database/definition-schema.js";
 import { DATABASES } from "../database/known/catalogue.js";
 import {
@@ -13,8 +15,6 @@ import {
 } from "../diagnosis/result-schemas.js";
 import { violationSchema } from "../diagnosis/violations.js";
 import { type StoredVerdict, storedVerdict } from "../directory/run-directory.js";
-import { TEST_OPTIONS } from "../config/options.js";
-import { SHARED_FIELDS, suiteSchema } from "../config/suite.js";
 
 /** The options under `run`, in every spelling. They are read as text, so any value may be right. */
 function describeOptions(): z.ZodType {

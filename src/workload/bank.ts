@@ -1,13 +1,13 @@
 /** Transfers between accounts, whose total must never change. */
 
 import { isObject } from "../../checker/base/json.js";
+import type { MicroOp } from "../../checker/base/micro-op.js";
 import { uniformIndex } from "../../checker/base/random.js";
 import type { Json } from "../../checker/history/event.js";
-import { option, integer, ON_OFF, type Values } from "../option.js";
+import { integer, ON_OFF, option, type Values } from "../option.js";
 import { generateOps } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
 import { objectWorkload, op, unknownOperation } from "./objects.js";
-import type { MicroOp } from "../../checker/base/micro-op.js";
 import { resultAt } from "./txn.js";
 import { defineWorkload, type TxnMapping } from "./workload.js";
 

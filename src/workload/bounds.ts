@@ -5,7 +5,7 @@
 
 import type { Json } from "../../checker/history/event.js";
 import type { Generator } from "./generator.js";
-import { wrapStep, DONE_STEP, earlierTime, emptyGenerator, pendingUntil } from "./step.js";
+import { DONE_STEP, earlierTime, emptyGenerator, pendingUntil, wrapStep } from "./step.js";
 
 /** Issues only the first `count` operations of the child. */
 export function limit(count: number, child: Generator): Generator {

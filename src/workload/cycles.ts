@@ -1,11 +1,11 @@
 /** Random transactions of reads and writes (rw-register) or appends to lists (list-append). */
 
+import type { MicroOp } from "../../checker/base/micro-op.js";
 import { uniformIndex, zipf } from "../../checker/base/random.js";
-import { integer, option, choice, type Values } from "../option.js";
+import { choice, integer, option, type Values } from "../option.js";
 import { generateStatefulOps } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
 import { readOf, txn, txnWorkload } from "./micro-ops.js";
-import type { MicroOp } from "../../checker/base/micro-op.js";
 import { defineWorkload } from "./workload.js";
 
 const LENGTH = integer({ min: 1, max: 1000 });

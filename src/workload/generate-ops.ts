@@ -3,10 +3,10 @@
  * events or operations.
  */
 
+import { draw, uniformIndex } from "../../checker/base/random.js";
 import type { Json, OpEvent } from "../../checker/history/event.js";
 import { limit } from "./bounds.js";
 import type { Generator, GeneratorContext } from "./generator.js";
-import { uniformIndex, draw } from "../../checker/base/random.js";
 import { PENDING_STEP } from "./step.js";
 
 /** An operation without its process and time. */

@@ -1,10 +1,10 @@
 /** Workers that take jobs from a queue, hold them under a lease, and complete them. */
 
 import { DRAIN_INTERVAL_MS } from "../../checker/workload/jobs.js";
-import { option, integer, ON_OFF } from "../option.js";
+import { integer, ON_OFF, option } from "../option.js";
 import type { Op } from "./generate-ops.js";
 import { FAILED_WAIT_MS, LEASE, planLease, TIMEOUT_LEASES } from "./lock.js";
-import { takeTurns, type Turn, type TurnContext } from "./turns.js";
+import { type Turn, type TurnContext, takeTurns } from "./turns.js";
 import { defineWorkload } from "./workload.js";
 
 /** The value of `renew` and `complete`. That of `take` has no job. */

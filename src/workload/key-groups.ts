@@ -2,11 +2,11 @@
  * Writes of single keys, and reads of groups of keys: the workloads long-fork and causal-reverse.
  */
 
-import { option, integer } from "../option.js";
+import { integer, option } from "../option.js";
 import { generateStatefulOps } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
 import { readOf, shuffle, txn, txnWorkload } from "./micro-ops.js";
-import { type WorkloadParts, defineWorkload } from "./workload.js";
+import { defineWorkload, type WorkloadParts } from "./workload.js";
 
 /** Returns what the definitions of both workloads share. `size` is the default size of a group. */
 const describeGroups = (size: number) => ({

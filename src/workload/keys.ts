@@ -2,13 +2,13 @@
 
 import type { Generator, GeneratorStep } from "./generator.js";
 import {
-  wrapStep,
   DONE_STEP,
   earlierTime,
   emptyGenerator,
+  lazyGenerator,
   pendingUntil,
   threadsOf,
-  lazyGenerator,
+  wrapStep,
 } from "./step.js";
 import { onThreadSet } from "./threads.js";
 

@@ -1,13 +1,13 @@
 /** Clients that compete for locks with leases. */
 
 import { uniformIndex } from "../../checker/base/random.js";
-import { choice, option, ON_OFF, duration } from "../option.js";
+import { choice, duration, ON_OFF, option } from "../option.js";
 import { retryUntilOk } from "./final-reads.js";
 import { generateObservingOps, type Op, type Random } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
 import { inSequence } from "./sequence.js";
 import { eachThread } from "./threads.js";
-import { takeTurns, type Turn, type TurnContext } from "./turns.js";
+import { type Turn, type TurnContext, takeTurns } from "./turns.js";
 import { defineWorkload } from "./workload.js";
 
 /** The value of `acquire` and `renew`. Those of `check-lock` and `release` have only the owner. */

@@ -1,14 +1,14 @@
 /** Shared code of workloads whose operations are lists of reads and writes. */
 
 import { isArray, type Json } from "../../checker/base/json.js";
+import type { MicroOp } from "../../checker/base/micro-op.js";
 import { retryUntilOk } from "./final-reads.js";
 import type { Op, Random } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
 import { andThen } from "./sequence.js";
 import { eachThread } from "./threads.js";
-import type { MicroOp } from "../../checker/base/micro-op.js";
 import { probeWith, resultAt } from "./txn.js";
-import type { WorkloadParts, TxnMapping } from "./workload.js";
+import type { TxnMapping, WorkloadParts } from "./workload.js";
 
 /** `step` is the kind of step with which the transactions of `generate` write. */
 export const txnWorkload = (

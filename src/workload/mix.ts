@@ -1,7 +1,7 @@
 /** Combinators that interleave the operations of several generators. */
 
-import type { GeneratorContext, Generator, GeneratorStep } from "./generator.js";
 import { draw } from "../../checker/base/random.js";
+import type { Generator, GeneratorContext, GeneratorStep } from "./generator.js";
 import { DONE_STEP, earlierTime, emptyGenerator, pendingUntil } from "./step.js";
 
 type Weighted = readonly [weight: number, child: Generator];

@@ -1,7 +1,7 @@
 /** Counters that only grow. */
 
 import { uniformIndex } from "../../checker/base/random.js";
-import { option, integer } from "../option.js";
+import { integer, option } from "../option.js";
 import { generateOps } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
 import { readOf, shuffle, txn, txnWorkload } from "./micro-ops.js";

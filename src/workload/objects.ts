@@ -6,7 +6,7 @@ import type { Op } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
 import { eachThread } from "./threads.js";
 import { probeWith } from "./txn.js";
-import type { WorkloadParts, TxnMapping } from "./workload.js";
+import type { TxnMapping, WorkloadParts } from "./workload.js";
 
 /**
  * `step` is the kind of step with which the mapping writes. The object is read back with the

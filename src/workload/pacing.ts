@@ -1,7 +1,7 @@
 /** Sets the rate of operations. */
 
 import type { Generator } from "./generator.js";
-import { wrapStep, pendingUntil } from "./step.js";
+import { pendingUntil, wrapStep } from "./step.js";
 
 /**
  * Open loop: operation n is due n / opsPerSecond after the first, however slow the system is. If no

@@ -1,14 +1,14 @@
 /** Elements that are added to a queue and removed from it. */
 
 import { DELIVERIES } from "../../checker/workload/total-queue.js";
-import { option, choice } from "../option.js";
+import { choice, option } from "../option.js";
 import { limit, untilResult } from "./bounds.js";
 import { generateOps, repeatOp } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
 import { objectWorkload, op, unknownOperation } from "./objects.js";
 import { eachThread } from "./threads.js";
 import { resultAt } from "./txn.js";
-import { defineWorkload, type WorkloadParts, type TxnMapping } from "./workload.js";
+import { defineWorkload, type TxnMapping, type WorkloadParts } from "./workload.js";
 
 export const queue = defineWorkload("queue", {
   operations: "enqueue, dequeue",

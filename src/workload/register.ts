@@ -9,10 +9,10 @@
  */
 
 import { isArray } from "../../checker/base/json.js";
-import { uniformIndex, deriveSeed } from "../../checker/base/random.js";
+import { deriveSeed, uniformIndex } from "../../checker/base/random.js";
 import { formatCount, formatNumber } from "../../checker/base/text.js";
 import type { Json, OpEvent } from "../../checker/history/event.js";
-import { defineType, option, integer, decimal, ON_OFF, type Values } from "../option.js";
+import { decimal, defineType, integer, ON_OFF, option, type Values } from "../option.js";
 import { limit } from "./bounds.js";
 import { finalReads } from "./final-reads.js";
 import { generateObservingOps, generateOps, type Op, type Random } from "./generate-ops.js";

@@ -1,13 +1,13 @@
 /** Combinators that run one generator after another. */
 
-import type { GeneratorContext, Generator, GeneratorStep } from "./generator.js";
+import type { Generator, GeneratorContext, GeneratorStep } from "./generator.js";
 import {
   areAllFree,
-  wrapStep,
   DONE_STEP,
   emptyGenerator,
   PENDING_STEP,
   pendingUntil,
+  wrapStep,
 } from "./step.js";
 
 /**

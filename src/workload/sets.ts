@@ -1,10 +1,10 @@
 /** Additions to a set, and reads of it. */
 
+import type { MicroOp } from "../../checker/base/micro-op.js";
 import type { Json } from "../../checker/history/event.js";
 import { generateOps } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
 import { objectWorkload, op, unknownOperation } from "./objects.js";
-import type { MicroOp } from "../../checker/base/micro-op.js";
 import { resultAt } from "./txn.js";
 import { defineWorkload, type TxnMapping } from "./workload.js";
 

@@ -3,9 +3,9 @@
  * exhausted ones.
  */
 
+import { draw, zipf } from "../../checker/base/random.js";
 import type { Generator } from "./generator.js";
 import { onKey } from "./keys.js";
-import { draw, zipf } from "../../checker/base/random.js";
 import { PENDING_STEP, pendingUntil } from "./step.js";
 import { type Vector, vector } from "./vector.js";
 

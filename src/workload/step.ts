@@ -1,6 +1,6 @@
 /** Steps and small functions that the combinators share. */
 
-import type { GeneratorContext, Generator, GeneratorStep } from "./generator.js";
+import type { Generator, GeneratorContext, GeneratorStep } from "./generator.js";
 
 export const DONE_STEP: GeneratorStep = { kind: "done" };
 /** No operation until another one completes. */

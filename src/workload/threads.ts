@@ -4,15 +4,15 @@
  * process.
  */
 
-import type { GeneratorContext, Generator, GeneratorStep } from "./generator.js";
+import type { Generator, GeneratorContext, GeneratorStep } from "./generator.js";
 import {
-  wrapStep,
   DONE_STEP,
   earlierTime,
   emptyGenerator,
+  lazyGenerator,
   pendingUntil,
   threadsOf,
-  lazyGenerator,
+  wrapStep,
 } from "./step.js";
 
 /** Runs the child on exactly these threads. `count` is the number of all threads. */

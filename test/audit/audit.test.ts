@@ -1,11 +1,11 @@
 /** Audits a few runs, and shows that the audit notices false statements. */
 
 import { beforeAll, describe, expect, test } from "vitest";
+import { rounds } from "../rounds.js";
 import { auditOutput, auditRuns } from "./audit.js";
 import { type Output, produceOutput } from "./output.js";
 import { PLAIN, type Scenario, WALKS } from "./scenario.js";
 import { observeRun, type Truth } from "./truth.js";
-import { rounds } from "../rounds.js";
 
 test("kvtest says nothing false about a few simulated runs and their twins", async () => {
   const tallies = await auditRuns({ runs: Math.max(2, rounds(6)), twins: 1, seed: 2 });

@@ -1,6 +1,6 @@
 /** Audits the counts of operations, and what is said about the times without service. */
 
-import { isRoundedFrom, type Output, parseDuration, state, type Statements } from "./output.js";
+import { isRoundedFrom, type Output, parseDuration, type Statements, state } from "./output.js";
 import {
   IN_FLIGHT_MS,
   keepsQuorums,

@@ -6,8 +6,8 @@ import {
   type Output,
   parseCount,
   parseDuration,
-  state,
   type Statements,
+  state,
 } from "./output.js";
 import {
   breaksWorkload,

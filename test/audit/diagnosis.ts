@@ -3,7 +3,7 @@
 import { sentenceText } from "../../checker/sentence.js";
 import type { Violation } from "../../src/diagnosis/violations.js";
 import { hasTakeover } from "./outages.js";
-import { isRoundedFrom, type Output, parseDuration, state, type Statements } from "./output.js";
+import { isRoundedFrom, type Output, parseDuration, type Statements, state } from "./output.js";
 import {
   findLosses,
   hasRegisters,

@@ -2,7 +2,7 @@
 
 import { findTakeover, type Outage } from "../../checker/run/outages.js";
 import type { SituationId } from "../../checker/run/situations.js";
-import { type Output, state, type Statements } from "./output.js";
+import { type Output, type Statements, state } from "./output.js";
 import { isAcknowledged } from "./recount.js";
 import { listReplicas } from "./service.js";
 import { contains, overlap, type Request, type Truth } from "./truth.js";

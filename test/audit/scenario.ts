@@ -4,13 +4,13 @@ import * as fc from "fast-check";
 import { toKebabCase } from "../../checker/base/text.js";
 import { readScript } from "../../nemesis/schedule/script.js";
 import { TEST_OPTIONS } from "../../src/config/options.js";
+import type { ResolvedTest } from "../../src/core/resolved-test.js";
 import { createNumbering, wrapSchedule } from "../../src/plan/written-plan.js";
 import { PLANTED_BUGS } from "../../src/reference/server/protocol/planted-bugs.js";
 import { WORKLOADS } from "../../src/workload/presets.js";
 import { listProblems, planReference } from "../config/plan-test.js";
 import { between, type Draw, drawn, oneOf } from "../drawn.js";
 import { MATRIX_ROWS } from "../reference/server/matrix/rows.js";
-import type { ResolvedTest } from "../../src/core/resolved-test.js";
 
 export interface Scenario {
   /** The options of the test and the settings of the store, in camel case. */

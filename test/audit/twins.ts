@@ -3,7 +3,7 @@
  * evidence gets no stronger claim. It may get a "?".
  */
 
-import { type Output, produceOutput, state, type Statement, type Statements } from "./output.js";
+import { type Output, produceOutput, type Statement, type Statements, state } from "./output.js";
 import { PLAIN, type Scenario } from "./scenario.js";
 import { observeRun, type Truth } from "./truth.js";
 

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { mergeResults } from "../../src/batch/campaign/campaign-results.js";
 import { runPart } from "../../src/batch/campaign/campaign.js";
+import { mergeResults } from "../../src/batch/campaign/campaign-results.js";
 import { readProgramState } from "../../src/batch/campaign/program-state.js";
 import { freshDir } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";

@@ -2,11 +2,11 @@
 
 import { expect, test } from "vitest";
 import { arrangeCircumstances } from "../../src/batch/shrink/circumstances.js";
-import { listFaults, type Load, type Trial } from "../../src/core/trial.js";
+import type { ResolvedTest } from "../../src/core/resolved-test.js";
+import { type Load, listFaults, type Trial } from "../../src/core/trial.js";
 import { type Line, note, toHistory } from "../checker/run/complete-run.js";
 import { recordStory } from "../checker/run/story.js";
 import { planReference } from "../config/plan-test.js";
-import type { ResolvedTest } from "../../src/core/resolved-test.js";
 
 const RAFT = planReference({ simulate: true, mode: "raft", nodes: 3 });
 

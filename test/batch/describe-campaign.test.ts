@@ -4,11 +4,11 @@ import type {
   CampaignHeader,
   PartFile,
 } from "../../src/batch/campaign/campaign-file.js";
-import { describeSearch, formatCampaign } from "../../src/batch/campaign/describe-campaign.js";
-import { renderSearch } from "../../src/batch/search-page.js";
 import { listKnownFailures, reportCampaign } from "../../src/batch/campaign/campaign-report.js";
-import { sumExercised } from "../../src/batch/campaign/run-outcome.js";
+import { describeSearch, formatCampaign } from "../../src/batch/campaign/describe-campaign.js";
 import { judgeCampaign } from "../../src/batch/campaign/judge-campaign.js";
+import { sumExercised } from "../../src/batch/campaign/run-outcome.js";
+import { renderSearch } from "../../src/batch/search-page.js";
 import { expectStatus, lastLine, linesWith } from "../wording.js";
 
 /** A part with ten runs of each test, `invalid` of which found a violation. */

@@ -1,16 +1,16 @@
 import { omit } from "es-toolkit";
 import { expect, test } from "vitest";
-import { loadDatabase, requireDatabase } from "../../src/config/load.js";
-import { withOptions } from "../../src/config/options.js";
-import { requireResolved } from "../../src/config/resolve-test.js";
-import { listUnpromised } from "../../src/config/possible-faults.js";
-import { runTest } from "../../src/harness/run-test.js";
-import type { DatabaseDefinition } from "../../src/database/definition.js";
 import { drawTest } from "../../src/batch/campaign/draw-test.js";
 import { summarizeOutcome } from "../../src/batch/campaign/run-outcome.js";
 import { type Setting, toOptions } from "../../src/batch/sweep/settings.js";
-import { listKnownFaults } from "../config/plan-test.js";
+import { loadDatabase, requireDatabase } from "../../src/config/load.js";
+import { withOptions } from "../../src/config/options.js";
+import { listUnpromised } from "../../src/config/possible-faults.js";
+import { requireResolved } from "../../src/config/resolve-test.js";
 import type { ResolvedTest, TestSource } from "../../src/core/resolved-test.js";
+import type { DatabaseDefinition } from "../../src/database/definition.js";
+import { runTest } from "../../src/harness/run-test.js";
+import { listKnownFaults } from "../config/plan-test.js";
 
 type DrawnTest = ResolvedTest & { readonly setting: Setting };
 

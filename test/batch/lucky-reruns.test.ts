@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { draw } from "../../checker/base/random.js";
-import { type RerunResult, play } from "./play-reruns.js";
+import { play, type RerunResult } from "./play-reruns.js";
 
 test.each([0.02, 0.1, 0.2, 0.4, 0.7])(
   "a defect that shows in a share of %d of the reruns is called fixed in at most 1 of 50 tries, even if a change hides it",

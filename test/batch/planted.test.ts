@@ -1,16 +1,16 @@
 /** Shrinks the trials of a planted bug. They are simulated, so that the result is deterministic. */
 
 import { afterAll, expect, test } from "vitest";
-import { diagnose } from "../../src/diagnosis/violations.js";
-import { runTest } from "../../src/harness/run-test.js";
 import { summarizeOutcome } from "../../src/batch/campaign/run-outcome.js";
 import { Runner } from "../../src/batch/runner.js";
-import { createRerunLoop } from "../../src/batch/shrink/repeat-test.js";
-import { planReference } from "../config/plan-test.js";
 import { listEpisodes } from "../../src/batch/shrink/fewer-trials.js";
-import { createPlan } from "../../src/config/choose-plan.js";
+import { createRerunLoop } from "../../src/batch/shrink/repeat-test.js";
 import { makeReruns } from "../../src/batch/shrink/reruns.js";
+import { createPlan } from "../../src/config/choose-plan.js";
+import { diagnose } from "../../src/diagnosis/violations.js";
+import { runTest } from "../../src/harness/run-test.js";
 import { freshDir } from "../cli/kvtest.js";
+import { planReference } from "../config/plan-test.js";
 
 const neverAborted = new AbortController().signal;
 const runner = new Runner({ label: "planted bugs", signal: neverAborted });

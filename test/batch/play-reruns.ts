@@ -1,10 +1,10 @@
 /** Makes reruns whose results a test dictates. */
 
-import { type RerunsInput, makeReruns } from "../../src/batch/shrink/reruns.js";
 import type { Rerun } from "../../src/batch/shrink/repeat-test.js";
+import { makeReruns, type RerunsInput } from "../../src/batch/shrink/reruns.js";
 import type { Trial } from "../../src/core/trial.js";
-import { planReference } from "../config/plan-test.js";
 import { wait } from "../../src/plan/cast.js";
+import { planReference } from "../config/plan-test.js";
 
 export const TRIALS = ["a", "b", "c", "d"].map((name): Trial => ({ name, actions: [wait(9)] }));
 export const PLANNED = planReference({ simulate: true, mode: "raft", nodes: 3 });

@@ -1,12 +1,12 @@
 import { execFileSync } from "node:child_process";
 import { appendFileSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { listProgramFiles } from "../../src/database/choose-programs.js";
 import {
   compareProgramStates,
   findChangeSince,
   readProgramState,
 } from "../../src/batch/campaign/program-state.js";
+import { listProgramFiles } from "../../src/database/choose-programs.js";
 import { freshDir } from "../cli/kvtest.js";
 
 const home = process.cwd();

@@ -1,7 +1,4 @@
 import { expect, test } from "vitest";
-import { loadDatabase, requireDatabase } from "../../src/config/load.js";
-import { requireResolved } from "../../src/config/resolve-test.js";
-import type { Guarantees } from "../../src/core/guarantees.js";
 import type { MeasuredRun } from "../../src/batch/sweep/figures.js";
 import { recommendSetting } from "../../src/batch/sweep/recommendation.js";
 import { chooseWalks } from "../../src/batch/sweep/run-tasks.js";
@@ -13,10 +10,13 @@ import {
   formatSweepTable,
   tabulateSweep,
 } from "../../src/batch/sweep/sweep-text.js";
+import { loadDatabase, requireDatabase } from "../../src/config/load.js";
+import { withOptions } from "../../src/config/options.js";
+import { requireResolved } from "../../src/config/resolve-test.js";
+import type { Guarantees } from "../../src/core/guarantees.js";
+import type { TestSource } from "../../src/core/resolved-test.js";
 import type { Score } from "../../src/diagnosis/scorecard.js";
 import { linesWith } from "../wording.js";
-import type { TestSource } from "../../src/core/resolved-test.js";
-import { withOptions } from "../../src/config/options.js";
 
 interface Row {
   readonly setting: Setting;

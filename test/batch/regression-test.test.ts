@@ -7,14 +7,14 @@ import { drawTest } from "../../src/batch/campaign/draw-test.js";
 import { writeRegressionTest } from "../../src/batch/shrink/regression-test.js";
 import { createPlan } from "../../src/config/choose-plan.js";
 import { requireDatabase } from "../../src/config/load.js";
+import { withOptions } from "../../src/config/options.js";
 import { requireResolved } from "../../src/config/resolve-test.js";
 import { loadSuite } from "../../src/config/suite.js";
-import { freshDir } from "../cli/kvtest.js";
-import { createNumbering } from "../../src/plan/written-plan.js";
-import { oneIn } from "../long-tests.js";
-import type { GivenOptions } from "../../src/option.js";
 import type { ResolvedTest } from "../../src/core/resolved-test.js";
-import { withOptions } from "../../src/config/options.js";
+import type { GivenOptions } from "../../src/option.js";
+import { createNumbering } from "../../src/plan/written-plan.js";
+import { freshDir } from "../cli/kvtest.js";
+import { oneIn } from "../long-tests.js";
 
 const dir = freshDir();
 /** Only its content says that it is a suite. */

@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { countConfirmations } from "../../src/batch/shrink/reruns.js";
 import type { Trial } from "../../src/core/trial.js";
-import { type RerunResult, play, type Script, TRIALS } from "./play-reruns.js";
+import { play, type RerunResult, type Script, TRIALS } from "./play-reruns.js";
 
 const BEFORE = { trials: TRIALS.slice(-1), hits: 7, reruns: 10, missed: 0 };
 

@@ -1,18 +1,18 @@
 import { describe, expect, test } from "vitest";
 import {
-  formatSetting,
   combineSettings,
+  formatArguments,
+  formatSetting,
   formatSettingShort,
   parseValues,
-  formatArguments,
   readAxes,
   toOptions,
 } from "../../src/batch/sweep/settings.js";
 import {
   type FinishedTask,
-  type SweepPlan,
   formatTaskCommand,
   remainingTasks,
+  type SweepPlan,
 } from "../../src/batch/sweep/sweep-plan.js";
 
 describe("values of a flag", () => {

@@ -6,12 +6,12 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { startReferenceCluster } from "../../dist/src/reference/start-cluster.js";
+import { HistoryWriter } from "../../dist/src/directory/history-writer.js";
 import { RegisterClient } from "../../dist/src/reference/register-client.js";
 import { configureStore } from "../../dist/src/reference/settings.js";
-import { timeLimit } from "../../dist/src/workload/bounds.js";
+import { startReferenceCluster } from "../../dist/src/reference/start-cluster.js";
 import { ClientThreads, interpret } from "../../dist/src/run/interpreter.js";
-import { HistoryWriter } from "../../dist/src/directory/history-writer.js";
+import { timeLimit } from "../../dist/src/workload/bounds.js";
 import { workloads } from "../../dist/src/workload/presets.js";
 
 const [rounds = 5, roundMs = 3_000] = process.argv.slice(2).map(Number);

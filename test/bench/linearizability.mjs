@@ -23,8 +23,8 @@ import {
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { HistoryReader, readHistory } from "../../dist/checker/history/reader.js";
 import { checkLinearizable } from "../../dist/checker/check-linearizable.js";
+import { HistoryReader, readHistory } from "../../dist/checker/history/reader.js";
 
 const self = fileURLToPath(import.meta.url);
 const commandLine = fileURLToPath(new URL("../../dist/src/cli/main.js", import.meta.url));

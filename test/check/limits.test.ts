@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
+import type { CheckerName } from "../../checker/checker-names.js";
 import type { HistoryEvent } from "../../checker/history/event.js";
 import { pairEvents } from "../../checker/history/pair.js";
 import { judgeHistory, type RunVerdict } from "../../checker/judge.js";
 import { createLimitChecker, judgeWithoutLimits } from "../../src/check/limits.js";
 import { call, fault, type Line, note, toHistory } from "../checker/run/complete-run.js";
-import type { CheckerName } from "../../checker/checker-names.js";
 
 const MS = 1e6;
 

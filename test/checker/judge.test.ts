@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
 import { checkHistory } from "../../checker/check-history.js";
-import { judgeHistory, listModelMistakes, nameViolatedProperty } from "../../checker/judge.js";
+import { findDetails } from "../../checker/checks.js";
 import { pairEvents } from "../../checker/history/pair.js";
+import { judgeHistory, listModelMistakes, nameViolatedProperty } from "../../checker/judge.js";
 import { defineModel } from "../../checker/model/user.js";
 import { inTurn } from "./history/in-turn.js";
-import { findDetails } from "../../checker/checks.js";
 
 test("a checker that throws makes the verdict unknown and keeps its stack trace", () => {
   const broken = defineModel<number>({

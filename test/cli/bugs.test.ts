@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { type PlantedBug, PLANTED_BUGS } from "../../src/reference/server/protocol/planted-bugs.js";
+import { PLANTED_BUGS, type PlantedBug } from "../../src/reference/server/protocol/planted-bugs.js";
+import { listProblems } from "../config/plan-test.js";
 import { parseFlagText } from "../reference/server/hunt/hunt.js";
 import { kvtestHere } from "./kvtest.js";
-import { listProblems } from "../config/plan-test.js";
 
 test("every planted bug is listed with what it breaks and a command that shows it", async () => {
   const { stdout } = await kvtestHere(["run", "--help", "--all"]);

@@ -9,7 +9,7 @@ import {
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import type { CampaignReport } from "../../src/batch/campaign/campaign-report.js";
-import { freshDir, kvtest, listProcesses, until, kvtestHere } from "./kvtest.js";
+import { freshDir, kvtest, kvtestHere, listProcesses, until } from "./kvtest.js";
 
 let dir: string;
 beforeEach(() => {

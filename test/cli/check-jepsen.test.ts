@@ -4,9 +4,9 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { expectStatus } from "../wording.js";
 import { checkHistory } from "../../checker/check-history.js";
 import { writeHistory } from "../../checker/history/convert.js";
+import { expectStatus } from "../wording.js";
 import { kvtestHere, repoRoot } from "./kvtest.js";
 
 /** Operations that follow each other: `0 read nil -> 1`. `read!` is a final read. */

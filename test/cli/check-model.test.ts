@@ -4,8 +4,8 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { kvtest } from "./kvtest.js";
 import { oneIn } from "../long-tests.js";
+import { kvtest } from "./kvtest.js";
 
 const model = (body: string): string => `import { defineModel, INCONSISTENT } from "kvtest/checker";
 export default defineModel<Set<unknown>>({ name: "ids", init: new Set(), step(used, op) { ${body} } });`;

@@ -1,19 +1,19 @@
-import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { spawnSync } from "node:child_process";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { execa } from "execa";
 import { describe, expect, test } from "vitest";
 import {
   type CommandResult,
-  repeatUntil,
   isDecided,
   isInvalid,
   kvtest,
+  kvtestHere,
   listProcesses,
   program,
+  repeatUntil,
   until,
-  kvtestHere,
 } from "./kvtest.js";
-import { execa } from "execa";
 import { project } from "./suite-project.js";
 
 const hasPython = spawnSync("python3", ["--version"]).status === 0;

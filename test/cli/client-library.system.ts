@@ -3,8 +3,8 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { freshDir, kvtest, listProcesses } from "./kvtest.js";
 import { linesWith } from "../wording.js";
+import { freshDir, kvtest, listProcesses } from "./kvtest.js";
 
 /**
  * An in-memory register store, and a client that throws in a socket callback instead of completing

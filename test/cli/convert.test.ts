@@ -2,7 +2,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { hideFolders, linesWith } from "../wording.js";
-import { freshDir, kvtest, repoRoot, kvtestHere, dropProgress } from "./kvtest.js";
+import { dropProgress, freshDir, kvtest, kvtestHere, repoRoot } from "./kvtest.js";
 
 const run = join(repoRoot, "runs/gallery/stale-read-from-a-follower");
 const lines = `{"process":0,"type":"invoke","f":"write","key":"x","value":1}

@@ -2,10 +2,10 @@ import { chmodSync, existsSync, mkdirSync, symlinkSync, writeFileSync } from "no
 import { delimiter, join } from "node:path";
 import { execa } from "execa";
 import { expect, test } from "vitest";
-import { installCommand, detectPackageManager } from "../../src/cluster/packages.js";
+import { detectPackageManager, installCommand } from "../../src/cluster/packages.js";
 import type { EnvironmentCheck } from "../../src/setup/doctor/check-environment.js";
-import { freshDir, program } from "./kvtest.js";
 import { hideFolders, hideNumbers, linesWith } from "../wording.js";
+import { freshDir, program } from "./kvtest.js";
 
 interface DoctorReport {
   readonly healthy: boolean;

@@ -2,7 +2,7 @@ import { execa } from "execa";
 import { split } from "shlex";
 import { expect, test } from "vitest";
 import { COMMAND_GROUPS, COMMANDS } from "../../src/cli/commands.js";
-import { program, kvtestHere } from "./kvtest.js";
+import { kvtestHere, program } from "./kvtest.js";
 
 const COLUMNS_MAX = 80;
 

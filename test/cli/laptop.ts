@@ -5,7 +5,7 @@ import { dirname, join } from "node:path";
 import { execa } from "execa";
 import { USER_ID } from "../../nemesis/host/privileges.js";
 import { prepareWithoutRoot } from "../../src/cluster/without-root.js";
-import { freshDir, program, repoRoot, type RunningCommand } from "./kvtest.js";
+import { freshDir, program, type RunningCommand, repoRoot } from "./kvtest.js";
 
 const COMPOSE = `services:
   n1: { build: ., command: "node store.mjs 0.0.0.0 8000 /tmp n1", expose: [8000] }

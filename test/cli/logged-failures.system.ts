@@ -1,9 +1,9 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { linesWith } from "../wording.js";
 import { kvtest, kvtestHere } from "./kvtest.js";
 import { createQuirkyProject } from "./suite-project.js";
-import { linesWith } from "../wording.js";
 
 const rest = "tests: [{ name: short, run: { time-limit: 1s } }]";
 

@@ -2,17 +2,17 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { isErrorOf } from "../../checker/history/outcome.js";
+import { readMessages } from "../../src/directory/run-directory.js";
 import { runTest } from "../../src/index.js";
 import { PROBE_PREFIX } from "../../src/run/prober.js";
-import { readMessages } from "../../src/directory/run-directory.js";
 import {
   type CommandResult,
-  repeatUntil,
   freshDir,
   isInvalid,
   kvtest,
-  listProcesses,
   kvtestHere,
+  listProcesses,
+  repeatUntil,
 } from "./kvtest.js";
 
 const dir = freshDir();

@@ -4,9 +4,9 @@ import { basename, join } from "node:path";
 import { afterEach, expect, test } from "vitest";
 import type { Undo } from "../../nemesis/host/undo-journal.js";
 import { createJournal, journalFolder, listJournals } from "../../src/run/journals.js";
+import { lastLine } from "../wording.js";
 import { killRun } from "./killed.js";
 import { freshDir, kvtest } from "./kvtest.js";
-import { lastLine } from "../wording.js";
 
 const children: ChildProcess[] = [];
 afterEach(() => {

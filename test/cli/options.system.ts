@@ -1,8 +1,8 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { freshDir, kvtest, kvtestHere } from "./kvtest.js";
 import { linesWith } from "../wording.js";
+import { freshDir, kvtest, kvtestHere } from "./kvtest.js";
 
 const dir = freshDir();
 const here = (line: string) => kvtestHere(line.split(" "), dir);

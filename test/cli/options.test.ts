@@ -1,12 +1,12 @@
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
+import { loadSuite } from "../../src/config/suite.js";
 import type { RunConfig } from "../../src/core/test-spec.js";
-import { freshDir, kvtestHere } from "./kvtest.js";
 import { planReference } from "../config/plan-test.js";
 import { oneIn } from "../long-tests.js";
-import { loadSuite } from "../../src/config/suite.js";
 import { hideFolders, lastLine, linesWith, shortenLists } from "../wording.js";
+import { freshDir, kvtestHere } from "./kvtest.js";
 
 let dir: string;
 beforeEach(() => {

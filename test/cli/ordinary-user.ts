@@ -9,7 +9,7 @@ import { execa } from "execa";
 import { explainNoSandbox } from "../../nemesis/host/sandbox.js";
 import { findObstacle } from "../../src/cluster/private-network.js";
 import { prepareWithoutRoot } from "../../src/cluster/without-root.js";
-import { program, repoRoot, type RunningCommand } from "./kvtest.js";
+import { program, type RunningCommand, repoRoot } from "./kvtest.js";
 
 const obstacle = (await findObstacle())?.why ?? (await explainNoSandbox());
 if (obstacle !== null) console.log(`skipped: private namespaces: ${obstacle}`);

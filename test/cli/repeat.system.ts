@@ -3,9 +3,9 @@
 import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { isolate } from "../../nemesis/schedule/grudge.js";
 import { runInProject } from "../run/broken-stores.js";
 import { freshDir } from "./kvtest.js";
-import { isolate } from "../../nemesis/schedule/grudge.js";
 
 const STORE = join(import.meta.dirname, "../run/suite-store.mjs");
 const LIKE = ["run", "--db", "kvtest.config.yaml", "--like", "runs/latest"];

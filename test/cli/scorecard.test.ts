@@ -2,17 +2,17 @@
 
 import { readFileSync, rmSync } from "node:fs";
 import { basename, join } from "node:path";
+import { split } from "shlex";
 import { afterAll, expect, test } from "vitest";
 import { formatNumber } from "../../checker/base/text.js";
 import type { SweepReport } from "../../src/batch/sweep/recommendation.js";
 import { formatTaskCommand } from "../../src/batch/sweep/sweep-plan.js";
 import { joinScorecards, type Scorecard } from "../../src/diagnosis/scorecard.js";
 import { readPageSummary } from "../../src/report/page-summary.js";
-import { recountScores } from "../report/recount-figures.js";
-import { freshDir, kvtestHere } from "./kvtest.js";
 import { oneIn } from "../long-tests.js";
-import { split } from "shlex";
+import { recountScores } from "../report/recount-figures.js";
 import { expectStatus } from "../wording.js";
+import { freshDir, kvtestHere } from "./kvtest.js";
 
 const dir = freshDir();
 afterAll(() => rmSync(dir, { recursive: true, force: true }));

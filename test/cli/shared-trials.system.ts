@@ -13,9 +13,9 @@ import { expect, test } from "vitest";
 import type { TestResult } from "../../src/batch/ci/run-tests.js";
 import { findFreePorts } from "../../src/cluster/free-ports.js";
 import type { Trial } from "../../src/core/trial.js";
+import { hideNumbers } from "../wording.js";
 import { kvtest, listProcesses, repoRoot, until } from "./kvtest.js";
 import { project } from "./suite-project.js";
-import { hideNumbers } from "../wording.js";
 
 const TRIALS = ["leader paused", "no fault", "one follower isolated", "one follower paused"];
 const createSuite = (more = ""): string =>

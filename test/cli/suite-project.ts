@@ -1,6 +1,6 @@
 /** A project with a suite, for the tests of `kvtest ci`. */
 
-import { writeFileSync, copyFileSync, rmSync } from "node:fs";
+import { copyFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { onTestFinished } from "vitest";
 import { freshDir, repoRoot } from "./kvtest.js";

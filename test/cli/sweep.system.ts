@@ -2,8 +2,8 @@ import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { runFigures } from "../../src/batch/sweep/figures.js";
-import { readFinished, remainingTasks } from "../../src/batch/sweep/sweep-plan.js";
 import type { SweepReport } from "../../src/batch/sweep/recommendation.js";
+import { readFinished, remainingTasks } from "../../src/batch/sweep/sweep-plan.js";
 import { freshDir, kvtest, kvtestHere, listProcesses, until } from "./kvtest.js";
 import { createQuirkyProject } from "./suite-project.js";
 

@@ -2,9 +2,9 @@ import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { SweepReport } from "../../src/batch/sweep/recommendation.js";
-import { freshDir, kvtestHere } from "./kvtest.js";
 import { longTest } from "../long-tests.js";
 import { hideNumbers, lastLine } from "../wording.js";
+import { freshDir, kvtestHere } from "./kvtest.js";
 
 type SweepOutput = SweepReport & { readonly dir: string };
 

@@ -14,7 +14,7 @@ import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
 import { readConfig } from "../../src/directory/run-directory.js";
 import { hideFolders, lastLine } from "../wording.js";
-import { repeatUntil, freshDir, isInvalid, kvtestHere } from "./kvtest.js";
+import { freshDir, isInvalid, kvtestHere, repeatUntil } from "./kvtest.js";
 
 const home = freshDir();
 /** The unmodified directory of a run with a violation. */

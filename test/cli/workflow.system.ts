@@ -5,9 +5,9 @@ import { join } from "node:path";
 import { execa } from "execa";
 import { expect, test } from "vitest";
 import { parse } from "yaml";
+import { readPage } from "../docs/pages.js";
 import { freshDir, repoRoot } from "./kvtest.js";
 import { HAS_NAMESPACES, shellAsUser } from "./ordinary-user.js";
-import { readPage } from "../docs/pages.js";
 
 interface Workflow {
   readonly jobs: { readonly consistency: { readonly steps: readonly { readonly run?: string }[] } };

@@ -4,15 +4,15 @@ import { expect, test } from "vitest";
 import { listSupportedFaults } from "../../nemesis/index.js";
 import { describeProcessSupport } from "../../src/cluster/fault-support.js";
 import { startReferenceCluster } from "../../src/reference/start-cluster.js";
-import { leaderConfig } from "../reference/server/protocol/single-node.js";
 import {
-  repeatUntil,
   freshDir,
   isDecided,
   kvtest,
-  listProcesses,
   kvtestHere,
+  listProcesses,
+  repeatUntil,
 } from "../cli/kvtest.js";
+import { leaderConfig } from "../reference/server/protocol/single-node.js";
 
 const nodes = ["n1", "n2"];
 const protocol = leaderConfig({ quorumTimeoutMs: 20_000 });

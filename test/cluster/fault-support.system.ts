@@ -7,8 +7,8 @@ import {
 import { SimulatedCluster } from "../../src/reference/simulated-cluster.js";
 import { describeSimulatedSupport } from "../../src/reference/simulated-system.js";
 import { startReferenceCluster } from "../../src/reference/start-cluster.js";
-import { leaderConfig } from "../reference/server/protocol/single-node.js";
 import { freshDir } from "../cli/kvtest.js";
+import { leaderConfig } from "../reference/server/protocol/single-node.js";
 
 const protocol = leaderConfig({ quorumTimeoutMs: 500 });
 

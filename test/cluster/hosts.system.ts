@@ -5,9 +5,9 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { explainNoNetem } from "../../nemesis/network/shared-devices.js";
 import { connectHosts } from "../../src/cluster/remote-host.js";
-import { repeatUntil, freshDir, isDecided, until } from "../cli/kvtest.js";
-import { explainNoHosts, type SshHosts, startSshHosts } from "./ssh-hosts.js";
+import { freshDir, isDecided, repeatUntil, until } from "../cli/kvtest.js";
 import { linesWith } from "../wording.js";
+import { explainNoHosts, type SshHosts, startSshHosts } from "./ssh-hosts.js";
 
 const unavailable = explainNoHosts();
 if (unavailable !== null) console.log(`skipped: nodes on remote hosts: ${unavailable}`);

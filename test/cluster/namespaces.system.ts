@@ -4,24 +4,24 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import {
-  listSupportedFaults,
-  createInjector,
-  openUndoJournal,
-  explainNoNamespaces,
-} from "../../nemesis/index.js";
 import { readUndoJournal } from "../../nemesis/host/undo-journal.js";
+import {
+  createInjector,
+  explainNoNamespaces,
+  listSupportedFaults,
+  openUndoJournal,
+} from "../../nemesis/index.js";
 import { describeProcessSupport } from "../../src/cluster/fault-support.js";
 import { startReferenceCluster } from "../../src/reference/start-cluster.js";
-import { leaderConfig } from "../reference/server/protocol/single-node.js";
 import {
-  repeatUntil,
   freshDir,
   isDecided,
   kvtest,
-  listProcesses,
   kvtestHere,
+  listProcesses,
+  repeatUntil,
 } from "../cli/kvtest.js";
+import { leaderConfig } from "../reference/server/protocol/single-node.js";
 
 const unavailable = await explainNoNamespaces();
 if (unavailable !== null) console.log(`skipped: clusters in network namespaces: ${unavailable}`);

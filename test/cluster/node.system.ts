@@ -5,13 +5,13 @@ import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";
 import { NO_UNDO_JOURNAL } from "../../nemesis/host/undo-journal.js";
-import { isReady } from "../../src/database/definition-program.js";
 import { findFreePorts } from "../../src/cluster/free-ports.js";
 import { Guardian } from "../../src/cluster/guardian.js";
-import { createPlainHardware } from "../../src/cluster/node-hardware.js";
 import { createNodeRunner } from "../../src/cluster/local-host.js";
 import { ClusterNode } from "../../src/cluster/node.js";
+import { createPlainHardware } from "../../src/cluster/node-hardware.js";
 import type { NodeProgram } from "../../src/cluster/node-program.js";
+import { isReady } from "../../src/database/definition-program.js";
 import { freshDir, listProcesses } from "../cli/kvtest.js";
 import { waitUntil } from "../nemesis/network/peers.js";
 

@@ -8,7 +8,7 @@ import { expect, test } from "vitest";
 import { explainNoDataDisk } from "../../nemesis/host/data-disk.js";
 import { addDescendants, isAlive, listProcesses } from "../../nemesis/host/processes.js";
 import { readSocketTable } from "../../nemesis/host/sockets.js";
-import { freshDir, kvtest, dropProgress } from "../cli/kvtest.js";
+import { dropProgress, freshDir, kvtest } from "../cli/kvtest.js";
 import { HAS_NAMESPACES, kvtestAsUser } from "../cli/ordinary-user.js";
 import { missingFor } from "../database/installed.js";
 

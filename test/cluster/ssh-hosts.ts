@@ -11,7 +11,7 @@ import { userInfo } from "node:os";
 import { dirname } from "node:path";
 import { execa } from "execa";
 import { findExecutable } from "../../nemesis/host/run-program.js";
-import { program, repoRoot, type RunningCommand } from "../cli/kvtest.js";
+import { program, type RunningCommand, repoRoot } from "../cli/kvtest.js";
 
 /**
  * Arguments: number of hosts, directory of Node.js, user, repository. Prints "up", and ends with

@@ -3,19 +3,19 @@
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { describe, expect, test } from "vitest";
+import { readDockerfile } from "../../src/cluster/container/dockerfile.js";
+import { expandVariables } from "../../src/cluster/container/variables.js";
+import { findNodeAt, resolveLaunchCommand } from "../../src/cluster/node-definition.js";
+import { normalizeOptions } from "../../src/config/options.js";
+import { restoreRecorded } from "../../src/config/recorded.js";
+import { resolveTest } from "../../src/config/resolve-test.js";
 import {
   findComposeFile,
   listServices,
   translateCompose,
 } from "../../src/database/compose/compose.js";
-import type { DatabaseDefinition } from "../../src/database/definition.js";
-import { readDockerfile } from "../../src/cluster/container/dockerfile.js";
-import { findNodeAt, resolveLaunchCommand } from "../../src/cluster/node-definition.js";
-import { expandVariables } from "../../src/cluster/container/variables.js";
 import { createDatabase, type DefinedDatabase } from "../../src/database/create-database.js";
-import { normalizeOptions } from "../../src/config/options.js";
-import { resolveTest } from "../../src/config/resolve-test.js";
-import { restoreRecorded } from "../../src/config/recorded.js";
+import type { DatabaseDefinition } from "../../src/database/definition.js";
 import { freshDir } from "../cli/kvtest.js";
 import { hideFolders } from "../wording.js";
 

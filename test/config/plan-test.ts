@@ -2,24 +2,24 @@
 
 import type { Failover } from "../../checker/run/run-record.js";
 import type { TimedFault } from "../../nemesis/fault.js";
+import { createPlan } from "../../src/config/choose-plan.js";
 import { normalizeOptions } from "../../src/config/options.js";
 import { resolveTest } from "../../src/config/resolve-test.js";
-import { createPlan } from "../../src/config/choose-plan.js";
-import { wrapSchedule } from "../../src/plan/written-plan.js";
+import { findStatedFailover } from "../../src/core/database.js";
+import type { ResolvedTest } from "../../src/core/resolved-test.js";
+import type { ParseResult } from "../../src/core/test-spec.js";
 import {
-  listFaults,
+  type Action,
   estimateDuration,
   findNeeds,
-  type PlanFeedback,
-  type Action,
-  type Trial,
   isWait,
+  listFaults,
+  type PlanFeedback,
+  type Trial,
 } from "../../src/core/trial.js";
-import type { ParseResult } from "../../src/core/test-spec.js";
-import { REFERENCE, createReference } from "../../src/reference/reference.js";
-import { findStatedFailover } from "../../src/core/database.js";
 import type { GivenOptions } from "../../src/option.js";
-import type { ResolvedTest } from "../../src/core/resolved-test.js";
+import { wrapSchedule } from "../../src/plan/written-plan.js";
+import { createReference, REFERENCE } from "../../src/reference/reference.js";
 
 function plan(given: object, seed: number): ParseResult<ResolvedTest> {
   const problems: string[] = [];

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
-import { describeProtocol } from "../../src/reference/reference.js";
 import { parseConfigFile } from "../../src/directory/config-file.js";
+import { describeProtocol } from "../../src/reference/reference.js";
+import { configureStore } from "../../src/reference/settings.js";
 import { listProblems, planReference } from "./plan-test.js";
 import { addHeader, planStore } from "./store-of.js";
-import { configureStore } from "../../src/reference/settings.js";
 
 const quorum = (set: object) => planStore({ mode: "quorum", set });
 const problemsOf = (set: object, mode = "quorum") => listProblems({ mode, set });

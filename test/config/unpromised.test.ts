@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { loadDatabase } from "../../src/config/load.js";
-import { resolveTest } from "../../src/config/resolve-test.js";
 import { isPromised } from "../../src/config/expected-checks.js";
+import { loadDatabase } from "../../src/config/load.js";
 import { withOptions } from "../../src/config/options.js";
+import { resolveTest } from "../../src/config/resolve-test.js";
 
 /** The faults after which a violation does not count, for a database with these further fields. */
 async function listUnpromised(

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { findEdgeCase, EDGE_CASE_NAMES } from "../../checker/edge-cases.js";
+import { EDGE_CASE_NAMES, findEdgeCase } from "../../checker/edge-cases.js";
 import { Encoding } from "../../src/core/encoding.js";
 
 const USUAL_KEYS = Array.from({ length: 1000 }, (_, i) => `k${i}`);

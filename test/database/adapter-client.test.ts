@@ -1,9 +1,9 @@
 /** How the errors of a database client become completions. */
 
 import { afterEach, beforeEach, expect, test, vi } from "vitest";
+import { Encoding } from "../../src/core/encoding.js";
 import { AdapterClient } from "../../src/database/adapter-client.js";
 import { type DatabaseClient, DefiniteError } from "../../src/database/database-client.js";
-import { Encoding } from "../../src/core/encoding.js";
 import { applySteps } from "../../src/database/run-steps.js";
 import type { Invocation } from "../../src/workload/generator.js";
 import { microOpMapping } from "../../src/workload/micro-ops.js";

@@ -5,21 +5,21 @@ import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { readGroupState } from "../../nemesis/host/process-group.js";
-import { AttachedCluster } from "../../src/database/attached-cluster.js";
-import { findFreePorts } from "../../src/cluster/free-ports.js";
 import type { RunVerdict } from "../../checker/judge.js";
+import { readGroupState } from "../../nemesis/host/process-group.js";
+import { findFreePorts } from "../../src/cluster/free-ports.js";
 import { findProgram } from "../../src/cluster/installed-program.js";
-import { missingFor } from "./installed.js";
+import { AttachedCluster } from "../../src/database/attached-cluster.js";
 import {
   type CommandResult,
-  repeatUntil,
   freshDir,
   isDecided,
   kvtest,
+  repeatUntil,
   repoRoot,
   until,
 } from "../cli/kvtest.js";
+import { missingFor } from "./installed.js";
 
 const dir = freshDir();
 let server: ChildProcess;

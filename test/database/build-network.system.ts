@@ -9,8 +9,8 @@ import { expect, onTestFinished, test } from "vitest";
 import { explainOfflineBuild } from "../../src/cluster/container/build-network.js";
 import { buildOnMachine } from "../../src/cluster/container/container-build.js";
 import { readDockerfile } from "../../src/cluster/container/dockerfile.js";
-import { HAS_NAMESPACES } from "../cli/ordinary-user.js";
 import { freshDir } from "../cli/kvtest.js";
+import { HAS_NAMESPACES } from "../cli/ordinary-user.js";
 
 /** What a step gets from a server of this machine that listens on all addresses. */
 async function fetchInBuild(host: string): Promise<string> {

@@ -8,14 +8,14 @@ import { type AddressInfo, connect, createServer, type Socket } from "node:net";
 import { setImmediate } from "node:timers/promises";
 import { afterEach, beforeEach, describe, expect, onTestFinished, test, vi } from "vitest";
 import type { Endpoint } from "../../src/core/endpoint.js";
-import { DATABASES } from "../../src/database/known/catalogue.js";
 import {
   type DatabaseClient,
   DefiniteError,
   type OperationOptions,
 } from "../../src/database/database-client.js";
-import { createHttpClient } from "./http-store.js";
+import { DATABASES } from "../../src/database/known/catalogue.js";
 import * as fake from "./fake-servers.js";
+import { createHttpClient } from "./http-store.js";
 
 // The timeouts of the client libraries must not expire on a busy machine.
 beforeEach(

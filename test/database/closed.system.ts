@@ -4,11 +4,11 @@ import { chmodSync, existsSync, mkdirSync, readFileSync, statSync, writeFileSync
 import { join } from "node:path";
 import { execa } from "execa";
 import { expect, test } from "vitest";
-import { startExternalCluster } from "../../src/database/start-cluster.js";
 import { prepareWithoutRoot } from "../../src/cluster/without-root.js";
 import { DATABASES } from "../../src/database/known/catalogue.js";
 import { openPostgresSession } from "../../src/database/known/postgres-session.js";
 import { RedisConnection } from "../../src/database/known/redis-connection.js";
+import { startExternalCluster } from "../../src/database/start-cluster.js";
 import { freshDir } from "../cli/kvtest.js";
 import { missingFor } from "./installed.js";
 

@@ -3,21 +3,21 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { createPlan } from "../../src/config/choose-plan.js";
 import { loadDatabase } from "../../src/config/load.js";
+import { withOptions } from "../../src/config/options.js";
 import { requireResolved } from "../../src/config/resolve-test.js";
 import type { StartContext } from "../../src/core/database.js";
 import { SILENT_OBSERVER } from "../../src/core/observer.js";
 import { connectClients, type DefinedDatabase } from "../../src/database/create-database.js";
 import type { DatabaseDefinition } from "../../src/database/definition.js";
-import { inspectCluster } from "../../src/database/smoke-test/check-definition.js";
 import type { ReachableCluster } from "../../src/database/reachable-cluster.js";
+import { inspectCluster } from "../../src/database/smoke-test/check-definition.js";
 import { run } from "../../src/run/run.js";
 import { formatOwnSuite } from "../../src/setup/init/files.js";
 import { learnReplies } from "../../src/setup/init/learn.js";
 import { freshDir, kvtestHere } from "../cli/kvtest.js";
+import { oneIn } from "../long-tests.js";
 import { VirtualTime } from "../nemesis/virtual-time.js";
 import { serveInMemory } from "./http-store.js";
-import { oneIn } from "../long-tests.js";
-import { withOptions } from "../../src/config/options.js";
 
 /**
  * After how many milliseconds a node has a write. `place` is the node's distance from the owner of

@@ -6,14 +6,14 @@ import { expect, test } from "vitest";
 import type { RunVerdict } from "../../checker/judge.js";
 import {
   type CommandResult,
-  repeatUntil,
   freshDir,
-  isInvalid,
   isDecided,
+  isInvalid,
   kvtest,
-  listProcesses,
-  repoRoot,
   kvtestHere,
+  listProcesses,
+  repeatUntil,
+  repoRoot,
 } from "../cli/kvtest.js";
 import { linesWith, shortenLists } from "../wording.js";
 

@@ -10,10 +10,10 @@ import {
   DefiniteError,
   listOperations,
 } from "../../src/database/definition.js";
-import { createHttpClient } from "./http-store.js";
 import type { HttpTemplate } from "../../src/database/templates/http.js";
 import type { Invocation } from "../../src/workload/generator.js";
 import { microOpMapping } from "../../src/workload/micro-ops.js";
+import { createHttpClient } from "./http-store.js";
 
 const op = (f: string, value: Json = null, key: string | null = "k"): Invocation => ({
   process: 0,

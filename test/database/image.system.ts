@@ -8,12 +8,12 @@ import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { findExecutable } from "../../nemesis/host/run-program.js";
-import { repeatUntil, freshDir, isDecided, kvtest, listProcesses, until } from "../cli/kvtest.js";
+import { freshDir, isDecided, kvtest, listProcesses, repeatUntil, until } from "../cli/kvtest.js";
 import { runInProject } from "../run/broken-stores.js";
+import { linesWith } from "../wording.js";
 import { buildImage } from "./build-image.js";
 import { missingFor } from "./installed.js";
 import { runDatabase } from "./run-database.js";
-import { linesWith } from "../wording.js";
 
 const IMAGE = "localhost/kvtest-valkey:1";
 const isMissing =

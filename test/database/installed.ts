@@ -1,7 +1,7 @@
 /** Detects whether the programs of a database are installed. */
 
-import { DATABASES } from "../../src/database/known/catalogue.js";
 import { findMissingPrograms } from "../../src/cluster/installed-program.js";
+import { DATABASES } from "../../src/database/known/catalogue.js";
 import { HAS_NAMESPACES } from "../cli/ordinary-user.js";
 
 /**

@@ -2,8 +2,8 @@
 
 import { MongoNetworkError, MongoServerError, MongoWriteConcernError } from "mongodb";
 import { expect, test } from "vitest";
-import { classify } from "../../src/database/known/mongodb-client.js";
 import { mongodb } from "../../src/database/known/mongodb.js";
+import { classify } from "../../src/database/known/mongodb-client.js";
 
 test("only an error with which the server refuses a write is definite", () => {
   const serverError = (code: number) => new MongoServerError({ message: "", code });

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { createExternalProgram } from "../../src/database/definition-program.js";
 import { hideSecrets } from "../../src/core/secrets.js";
+import { createExternalProgram } from "../../src/database/definition-program.js";
 
 test("passwords that a function gives to a node are hidden wherever the node prints them", () => {
   const start = () => ({

@@ -7,7 +7,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
 import { findProgram } from "../../src/cluster/installed-program.js";
-import { repeatUntil, isInvalid, isDecided } from "../cli/kvtest.js";
+import { isDecided, isInvalid, repeatUntil } from "../cli/kvtest.js";
 import { missingFor } from "./installed.js";
 import { runDatabase, runDatabaseAsUser, runDatabaseWithoutNamespaces } from "./run-database.js";
 

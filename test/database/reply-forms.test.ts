@@ -3,18 +3,18 @@
 import { type AddressInfo, connect, createServer } from "node:net";
 import { expect, onTestFinished, test } from "vitest";
 import type { Json } from "../../checker/base/json.js";
-import { EDGE_CASES, checkIntact } from "../../checker/edge-cases.js";
+import { checkIntact, EDGE_CASES } from "../../checker/edge-cases.js";
 import type { Endpoint } from "../../src/core/endpoint.js";
+import type { Learned } from "../../src/core/observer.js";
 import { ReplyForms } from "../../src/database/reply-forms.js";
 import type { HttpRequest } from "../../src/database/templates/http.js";
 import { findTemplates } from "../../src/database/templates/protocols.js";
-import { createTemplateClient } from "../../src/database/templates/template-client.js";
 import { fillJson } from "../../src/database/templates/template.js";
+import { createTemplateClient } from "../../src/database/templates/template-client.js";
 import { decodeValues, parseStored, WrittenValues } from "../../src/database/written-values.js";
-import { type Reply, serveInMemory } from "./http-store.js";
-import type { Learned } from "../../src/core/observer.js";
-import { runService } from "../run/virtual-service.js";
 import { call, note, toHistory } from "../checker/run/complete-run.js";
+import { runService } from "../run/virtual-service.js";
+import { type Reply, serveInMemory } from "./http-store.js";
 
 const options = { signal: new AbortController().signal };
 const PLAIN = { path: "/{key}" };

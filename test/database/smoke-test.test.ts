@@ -3,28 +3,28 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { stringify } from "yaml";
 import type { Json } from "../../checker/base/json.js";
-import type { DataCoverage } from "../../checker/run/run-record.js";
 import { EDGE_CASE_NAMES } from "../../checker/edge-cases.js";
-import type { ReachableCluster } from "../../src/database/reachable-cluster.js";
+import type { DataCoverage } from "../../checker/run/run-record.js";
+import { createPlan } from "../../src/config/choose-plan.js";
+import { loadDatabase, requireDatabase } from "../../src/config/load.js";
+import { withOptions } from "../../src/config/options.js";
+import { requireResolved } from "../../src/config/resolve-test.js";
+import type { StartContext } from "../../src/core/database.js";
+import { SILENT_OBSERVER } from "../../src/core/observer.js";
+import { UsageError } from "../../src/core/usage-error.js";
 import { connectClients, type DefinedDatabase } from "../../src/database/create-database.js";
 import {
   type DatabaseClient,
   type DatabaseDefinition,
   DefiniteError,
 } from "../../src/database/definition.js";
-import { loadDatabase, requireDatabase } from "../../src/config/load.js";
-import { createPlan } from "../../src/config/choose-plan.js";
-import { withOptions } from "../../src/config/options.js";
-import { requireResolved } from "../../src/config/resolve-test.js";
-import type { StartContext } from "../../src/core/database.js";
-import { SILENT_OBSERVER } from "../../src/core/observer.js";
-import { UsageError } from "../../src/core/usage-error.js";
+import type { ReachableCluster } from "../../src/database/reachable-cluster.js";
+import type { GivenOptions } from "../../src/option.js";
 import { run } from "../../src/run/run.js";
 import { freshDir, kvtestHere } from "../cli/kvtest.js";
+import { longTest, oneIn } from "../long-tests.js";
 import { VirtualTime } from "../nemesis/virtual-time.js";
 import { type Reply, type Request, serve, serveInMemory } from "./http-store.js";
-import { longTest, oneIn } from "../long-tests.js";
-import type { GivenOptions } from "../../src/option.js";
 
 type Data = Map<string, string>;
 

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { Json } from "../../checker/history/event.js";
-import { type Fault, FAULT_KINDS } from "../../nemesis/fault.js";
-import { describeRecordedFault, describeFault } from "../../src/diagnosis/fault-text.js";
+import { FAULT_KINDS, type Fault } from "../../nemesis/fault.js";
+import { describeFault, describeRecordedFault } from "../../src/diagnosis/fault-text.js";
 
 const who = ["n1", "n2"];
 const links = [

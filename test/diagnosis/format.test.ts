@@ -1,18 +1,18 @@
 import { expect, test } from "vitest";
 import type { Json } from "../../checker/history/event.js";
-import { describeProtocol } from "../../src/reference/reference.js";
 import {
-  describeRecordedFault,
   describeFault,
   describeRecord,
+  describeRecordedFault,
 } from "../../src/diagnosis/fault-text.js";
 import {
-  truncate,
   formatDuration,
   formatList,
   formatOperation,
   formatPercent,
+  truncate,
 } from "../../src/diagnosis/format.js";
+import { describeProtocol } from "../../src/reference/reference.js";
 
 /** Replaces the no-break spaces between numbers and units. */
 const withPlainSpaces = (text: string): string => text.replaceAll("\u00a0", " ");

@@ -1,8 +1,8 @@
 /** Verdicts in which a test writes only the fields that matter to it. */
 
+import type { CheckerName } from "../../checker/checker-names.js";
 import type { RunVerdict } from "../../checker/judge.js";
 import type { Validity } from "../../checker/verdict.js";
-import type { CheckerName } from "../../checker/checker-names.js";
 
 export type Check = RunVerdict["verdicts"][number];
 

@@ -2,13 +2,13 @@
 
 import { expect, test } from "vitest";
 import { checkHistory } from "../../checker/check-history.js";
+import { findDetails } from "../../checker/checks.js";
 import { nameAnomaly } from "../../checker/counterexample/describe-anomaly.js";
 import { describeExample, describeRest } from "../../src/diagnosis/diagnosis-text.js";
 import { PATTERN_NAMES } from "../../src/diagnosis/patterns.js";
 import { diagnose } from "../../src/diagnosis/violations.js";
 import { events, inTurn } from "../checker/history/in-turn.js";
-import { call, COMPLETE, exit, note, toHistory } from "../checker/run/complete-run.js";
-import { findDetails } from "../../checker/checks.js";
+import { COMPLETE, call, exit, note, toHistory } from "../checker/run/complete-run.js";
 
 /** Operations in turn, separated by semicolons. One that begins with a client is a single event. */
 function listViolations(picture: string, options = {}) {

@@ -1,15 +1,17 @@
 /** The slow checkers get only the operations that a finding shows, and must reject them too. */
 
 import { expect, test } from "vitest";
+import { checkHistory } from "../../checker/check-history.js";
 import type { Json, OpEvent } from "../../checker/history/event.js";
 import type { History, Operation } from "../../checker/history/operation.js";
 import { pairEvents } from "../../checker/history/pair.js";
-import { checkHistory } from "../../checker/check-history.js";
 import { judgeHistory, type RunVerdict } from "../../checker/judge.js";
 import { createModel } from "../../checker/model/models.js";
 import { formatFindings } from "../../src/diagnosis/diagnosis-text.js";
 import { diagnose, proofOf } from "../../src/diagnosis/violations.js";
 import { describeExample } from "../../src/report/sections.js";
+import { BRUTE } from "../checker/consistency/brute.js";
+import { bruteSequential, programs, randomPrograms } from "../checker/consistency/programs.js";
 import { events as formatEvents, inTurn } from "../checker/history/in-turn.js";
 import { bruteForceOf, randomObjectEvents, SIMULATED } from "../checker/linearizability/objects.js";
 import { bruteForce, randomEvents } from "../checker/linearizability/random.js";
@@ -17,8 +19,6 @@ import { call, note, toHistory } from "../checker/run/complete-run.js";
 import { between, type Draw, drawn, forAll, oneOf } from "../drawn.js";
 import { longTest } from "../long-tests.js";
 import { rounds } from "../rounds.js";
-import { BRUTE } from "../checker/consistency/brute.js";
-import { bruteSequential, programs, randomPrograms } from "../checker/consistency/programs.js";
 
 interface Judged {
   readonly history: History;

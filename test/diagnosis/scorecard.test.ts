@@ -1,10 +1,10 @@
 /** Which rows a scorecard has, what they answer, and how the scorecards of several runs add up. */
 
 import { expect, test } from "vitest";
+import { toCheckerName } from "../../checker/checker-names.js";
 import type { Row, Validity } from "../../checker/verdict.js";
 import { joinScorecards, joinScores, scoreVerdict } from "../../src/diagnosis/scorecard.js";
 import { type Check, check, toVerdict } from "./literal-verdict.js";
-import { toCheckerName } from "../../checker/checker-names.js";
 
 const score = (...verdict: Parameters<typeof toVerdict>) => scoreVerdict(toVerdict(...verdict));
 const answer = (...verdict: Parameters<typeof toVerdict>) =>

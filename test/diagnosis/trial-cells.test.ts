@@ -1,6 +1,7 @@
 /** Which columns the table of trials has, and what each cell answers. */
 
 import { expect, test } from "vitest";
+import { type CheckerName, toCheckerName } from "../../checker/checker-names.js";
 import type { RunVerdict } from "../../checker/judge.js";
 import type { LostWrites, Validity } from "../../checker/verdict.js";
 import type { PlacedSymptom } from "../../src/diagnosis/symptoms.js";
@@ -8,12 +9,11 @@ import {
   explainTable,
   joinTables,
   listTableCells,
-  tabulateTrials,
   type TrialTable,
+  tabulateTrials,
 } from "../../src/diagnosis/trial-table.js";
 import { call, inject, type Line, note, toHistory } from "../checker/run/complete-run.js";
 import { type Check, check, toVerdict } from "./literal-verdict.js";
-import { type CheckerName, toCheckerName } from "../../checker/checker-names.js";
 
 interface Run extends Partial<RunVerdict> {
   /** One letter for each trial. Their writes are the events 2, 5, 8 and so on. Default: "ab". */

@@ -4,7 +4,7 @@
  */
 
 import { expect, test } from "vitest";
-import { checkHistory, type CheckOptions } from "../../checker/check-history.js";
+import { type CheckOptions, checkHistory } from "../../checker/check-history.js";
 import { describeAnomaly } from "../../checker/counterexample/describe-anomaly.js";
 import type { Operation } from "../../checker/history/operation.js";
 import type { ExplainedAnomaly, IsolationDetails } from "../../checker/isolation/details.js";

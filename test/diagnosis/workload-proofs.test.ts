@@ -7,10 +7,10 @@
 
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { checkHistory } from "../../checker/check-history.js";
 import type { Json } from "../../checker/history/event.js";
 import type { History, Operation } from "../../checker/history/operation.js";
-import { checkHistory } from "../../checker/check-history.js";
-import { type LevelName, LEVELS } from "../../checker/isolation/levels.js";
+import { LEVELS, type LevelName } from "../../checker/isolation/levels.js";
 import { judgeHistory } from "../../checker/judge.js";
 import type { CheckableWorkload } from "../../checker/workload/workload.js";
 import { formatFindings } from "../../src/diagnosis/diagnosis-text.js";

@@ -5,14 +5,14 @@ import { join } from "node:path";
 import { execa } from "execa";
 import { expect, onTestFinished, test } from "vitest";
 import { pairEvents } from "../../checker/history/pair.js";
-import { type Checker, judgeHistory, linearizable } from "../../checker/judge.js";
 import { defineModel, INCONSISTENT } from "../../checker/index.js";
+import { type Checker, judgeHistory, linearizable } from "../../checker/judge.js";
 import { createJudgeOptions } from "../../src/check/judge-options.js";
 import { NodeStartError } from "../../src/cluster/node.js";
+import { addSecrets } from "../../src/core/secrets.js";
 import { describeRunError } from "../../src/harness/worker.js";
 import { freshDir, program } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
-import { addSecrets } from "../../src/core/secrets.js";
 
 const WORDS = process.env["JOB_NAME"]!;
 

@@ -3,9 +3,9 @@
 import { appendFileSync, mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { EDGE_CASES } from "../../checker/edge-cases.js";
 import type { HistoryEvent } from "../../checker/history/event.js";
 import { pairEvents } from "../../checker/history/pair.js";
-import { EDGE_CASES } from "../../checker/edge-cases.js";
 import type { Trace } from "../../src/diagnosis/trace.js";
 import type { Violation } from "../../src/diagnosis/violations.js";
 import { ActivityRecorder, type LogLine } from "../../src/directory/activity.js";

@@ -10,9 +10,9 @@ import fs, {
 import { syncBuiltinESMExports } from "node:module";
 import { join } from "node:path";
 import { expect, onTestFinished, test, vi } from "vitest";
+import { updateIndex, updateIndexAbove } from "../../src/directory/update-index.js";
 import type { PageSummary } from "../../src/report/page-summary.js";
 import { renderExperimentPage } from "../../src/report/runs-page.js";
-import { updateIndex, updateIndexAbove } from "../../src/directory/update-index.js";
 import { freshDir, kvtestHere, repoRoot } from "../cli/kvtest.js";
 import { hideFolders } from "../wording.js";
 

@@ -12,8 +12,8 @@ import {
   isShown,
   listBlocks,
   listCommands,
-  pack,
   PAGES,
+  pack,
   readPage,
 } from "./pages.js";
 

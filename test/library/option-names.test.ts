@@ -6,14 +6,14 @@
 import type { Command } from "commander";
 import { expect, test } from "vitest";
 import { toKebabCase } from "../../checker/base/text.js";
+import { type CheckOptions, checkHistory } from "../../checker/index.js";
 import type { JudgeOptions } from "../../checker/judge.js";
-import { checkHistory, type CheckOptions } from "../../checker/index.js";
 import { checkCommand } from "../../src/cli/check-command.js";
+import { ciCommand } from "../../src/cli/ci-command.js";
 import { runCommand } from "../../src/cli/run-command.js";
 import { TEST_OPTIONS } from "../../src/config/options.js";
 import type { RunTestOptions, Test, TestOptions } from "../../src/index.js";
 import type { RunSuiteOptions } from "../../src/library/suite.js";
-import { ciCommand } from "../../src/cli/ci-command.js";
 
 /** For each option of the library: whether it is a flag too. */
 type HasFlag<Name extends PropertyKey> = { readonly [name in Name]: boolean };

@@ -13,6 +13,7 @@ async function plan(given: Test) {
   const { test: spec, written } = requireResolved(loaded.value, 1);
   return { spec, written, origin: loaded.value.origin };
 }
+
 import { runTest } from "../../src/harness/run-test.js";
 
 test("every parameter of a fault is a setting with the same words", () => {

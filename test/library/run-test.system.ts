@@ -4,10 +4,10 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, test } from "vitest";
+import type { FinishedRun } from "../../src/run/result.js";
 import { freshDir, repoRoot } from "../cli/kvtest.js";
 import { HAS_NAMESPACES, kvtestAsUser } from "../cli/ordinary-user.js";
 import { missingFor } from "../database/installed.js";
-import type { FinishedRun } from "../../src/run/result.js";
 
 const store = join(repoRoot, "test/database/fixture/loopback.mjs");
 const DEFINITION = {

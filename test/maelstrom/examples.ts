@@ -4,11 +4,11 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { RunVerdict } from "../../checker/judge.js";
 import {
-  repeatUntil,
   freshDir,
   isInvalid,
   kvtest,
   listProcesses,
+  repeatUntil,
   repoRoot,
 } from "../cli/kvtest.js";
 

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { parseLine } from "../../src/maelstrom/message.js";
 import { parseExactJson } from "../../checker/base/numbers.js";
+import { parseLine } from "../../src/maelstrom/message.js";
 
 test("a parsed message has the text of its line, without the message id", () => {
   const text = '{"src": "n1", "dest": "n2", "body": {"type": "x", "msg_id": 0}}';

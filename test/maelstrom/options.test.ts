@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import { createTopology } from "../../src/maelstrom/topology.js";
 import { resolveTest } from "../../src/config/resolve-test.js";
 import { createMaelstromDatabase } from "../../src/maelstrom/create-database.js";
 import { translateMaelstromOptions } from "../../src/maelstrom/options.js";
+import { createTopology } from "../../src/maelstrom/topology.js";
 import type { Given } from "../../src/option.js";
 import { shortenLists } from "../wording.js";
 

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { Json } from "../../checker/history/event.js";
-import { createServices, replyTo, type Service } from "../../src/maelstrom/services.js";
 import { createMessage } from "../../src/maelstrom/message.js";
+import { createServices, replyTo, type Service } from "../../src/maelstrom/services.js";
 
 const service = (name: string, seed = 1): Service => createServices(seed)[name]!;
 const write = (key: Json, value: Json) => ({ type: "write", key, value });

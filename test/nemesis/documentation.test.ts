@@ -3,9 +3,9 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { promisify } from "node:util";
 import { expect, test } from "vitest";
+import { FAULT_KINDS } from "../../nemesis/fault.js";
 import { NODES_MIN } from "../../nemesis/schedule/grudge.js";
 import { readScript } from "../../nemesis/schedule/script.js";
-import { FAULT_KINDS } from "../../nemesis/fault.js";
 import { reportRepetition } from "../cli/kvtest.js";
 
 const docs = join(import.meta.dirname, "../../src/docs");

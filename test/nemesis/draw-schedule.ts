@@ -1,5 +1,5 @@
 import type { TimedFault } from "../../nemesis/fault.js";
-import { drawFaults, type DrawOptions } from "../../nemesis/schedule/draw-faults.js";
+import { type DrawOptions, drawFaults } from "../../nemesis/schedule/draw-faults.js";
 import { PARTITION_PATTERNS } from "../../nemesis/schedule/grudge.js";
 
 export const FIVE_NODES = ["n1", "n2", "n3", "n4", "n5"];

@@ -2,18 +2,18 @@
 
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
-import { createInterface } from "node:readline";
 import { mkdtempSync, readdirSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
+import { createInterface } from "node:readline";
 import { afterAll, afterEach, expect, test } from "vitest";
-import { createFakeClock, findFaketime, removeFaketimeFiles } from "../../nemesis/host/faketime.js";
 import type { Fault } from "../../nemesis/fault.js";
-import { createInjector } from "../../nemesis/inject/injector.js";
 import { heal } from "../../nemesis/heal.js";
-import type { InjectionResult, Target } from "../../nemesis/system.js";
-import { openUndoJournal } from "../../nemesis/host/undo-journal.js";
+import { createFakeClock, findFaketime, removeFaketimeFiles } from "../../nemesis/host/faketime.js";
 import { readProcessId } from "../../nemesis/host/processes.js";
+import { openUndoJournal } from "../../nemesis/host/undo-journal.js";
+import { createInjector } from "../../nemesis/inject/injector.js";
+import type { InjectionResult, Target } from "../../nemesis/system.js";
 import { waitUntil } from "./network/peers.js";
 
 /**

@@ -3,10 +3,10 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { once } from "node:events";
 import { connect, type Socket } from "node:net";
-import { type ProcessTarget, createProcessGroupTarget } from "../../nemesis/host/process-group.js";
+import { createProcessGroupTarget, type ProcessTarget } from "../../nemesis/host/process-group.js";
 import { openLinks } from "../../nemesis/network/links.js";
 import type { Links } from "../../nemesis/network/relay.js";
-import { type System, type Target, CLIENTS } from "../../nemesis/system.js";
+import { CLIENTS, type System, type Target } from "../../nemesis/system.js";
 
 const ECHO = `
   const server = require("node:net").createServer((socket) => {

@@ -7,10 +7,10 @@ import { afterEach, expect, test } from "vitest";
 import type { Fault } from "../../nemesis/fault.js";
 import { readGroupState } from "../../nemesis/host/process-group.js";
 import { openUndoJournal, readUndoJournal } from "../../nemesis/host/undo-journal.js";
-import { type Injector, createInjector } from "../../nemesis/inject/injector.js";
+import { createInjector, type Injector } from "../../nemesis/inject/injector.js";
 import { CLIENTS, CUT_MODES, type InjectionResult } from "../../nemesis/system.js";
-import { type ExternalCluster, startExternalCluster } from "./external-cluster.js";
 import { reportRepetition } from "../cli/kvtest.js";
+import { type ExternalCluster, startExternalCluster } from "./external-cluster.js";
 import { waitUntil } from "./network/peers.js";
 
 const nodes = ["n1", "n2"];

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { FAULT_KINDS } from "../../nemesis/fault.js";
 import { createInjector } from "../../nemesis/inject/injector.js";
 import { openLinks } from "../../nemesis/network/links.js";
-import { FAULTS, createNoOpSystem, nodes } from "./no-op-system.js";
+import { createNoOpSystem, FAULTS, nodes } from "./no-op-system.js";
 
 test("there is an example of every kind of fault", () => {
   expect(FAULTS.map(({ f }) => f)).toEqual(FAULT_KINDS);

@@ -1,14 +1,14 @@
 import { expect, test } from "vitest";
-import { runSchedule } from "../../nemesis/run-schedule.js";
 import type { Fault, TimedFault } from "../../nemesis/fault.js";
-import { isolate } from "../../nemesis/schedule/grudge.js";
 import { createInjector } from "../../nemesis/inject/injector.js";
+import { runSchedule } from "../../nemesis/run-schedule.js";
+import { isolate } from "../../nemesis/schedule/grudge.js";
 import type { System, Target } from "../../nemesis/system.js";
-import { drawSchedule } from "./draw-schedule.js";
 import { sleepUntil } from "../../nemesis/timeout.js";
+import { chooseSeed } from "../rounds.js";
+import { drawSchedule } from "./draw-schedule.js";
 import { createNoOpSystem } from "./no-op-system.js";
 import { VirtualTime } from "./virtual-time.js";
-import { chooseSeed } from "../rounds.js";
 
 const seed = chooseSeed("run-schedule");
 

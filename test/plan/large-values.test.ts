@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { createPlan } from "../../src/config/choose-plan.js";
 import { requireDatabase } from "../../src/config/load.js";
-import { requireResolved } from "../../src/config/resolve-test.js";
 import { withOptions } from "../../src/config/options.js";
+import { requireResolved } from "../../src/config/resolve-test.js";
 
 const etcd = await requireDatabase("etcd");
 const plan = (trials: string) =>

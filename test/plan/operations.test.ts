@@ -2,12 +2,12 @@
 
 import { expect, test } from "vitest";
 import { createPlan } from "../../src/config/choose-plan.js";
+import { withSeed } from "../../src/config/resolve-test.js";
 import { loadSuite } from "../../src/config/suite.js";
 import { listFaults, type Trial } from "../../src/core/trial.js";
 import { buildWalk, readWalk } from "../../src/plan/walk.js";
 import { project } from "../cli/suite-project.js";
 import { hideFolders } from "../wording.js";
-import { withSeed } from "../../src/config/resolve-test.js";
 
 const ACTIONS = { compact: "true", replace: { do: "true", undo: "true", wipe: true } };
 

@@ -1,6 +1,6 @@
 import { loadDatabase } from "../../src/config/load.js";
-import { requireResolved } from "../../src/config/resolve-test.js";
 import { withOptions } from "../../src/config/options.js";
+import { requireResolved } from "../../src/config/resolve-test.js";
 import type { ResolvedTest } from "../../src/core/resolved-test.js";
 
 /** Plans a test of an HTTP store whose definition has these further fields. */

@@ -3,17 +3,17 @@
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { play } from "../batch/play-reruns.js";
-import { loadDatabase } from "../../src/config/load.js";
-import { requireResolved } from "../../src/config/resolve-test.js";
-import { runTest } from "../../src/harness/run-test.js";
-import type { Trial } from "../../src/core/trial.js";
-import { freshDir, kvtestHere } from "../cli/kvtest.js";
-import { listWaits, toFailover, planReference, unfoldPlan } from "../config/plan-test.js";
-import { wait } from "../../src/plan/cast.js";
 import { findFailoverMs, listOutages } from "../../checker/run/outages.js";
+import { loadDatabase } from "../../src/config/load.js";
 import { withOptions } from "../../src/config/options.js";
+import { requireResolved } from "../../src/config/resolve-test.js";
 import type { ResolvedTest } from "../../src/core/resolved-test.js";
+import type { Trial } from "../../src/core/trial.js";
+import { runTest } from "../../src/harness/run-test.js";
+import { wait } from "../../src/plan/cast.js";
+import { play } from "../batch/play-reruns.js";
+import { freshDir, kvtestHere } from "../cli/kvtest.js";
+import { listWaits, planReference, toFailover, unfoldPlan } from "../config/plan-test.js";
 
 const RAFT = {
   mode: "raft",

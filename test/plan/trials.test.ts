@@ -1,21 +1,21 @@
 /** Which trials a test gets. */
 
 import { expect, test } from "vitest";
-import { planStore } from "./plan-store.js";
 import { createPlan } from "../../src/config/choose-plan.js";
 import { findStatedFailover } from "../../src/core/database.js";
-import { listFaults, dropRepeated, estimateDuration } from "../../src/core/trial.js";
+import type { ResolvedTest } from "../../src/core/resolved-test.js";
+import { dropRepeated, estimateDuration, listFaults } from "../../src/core/trial.js";
+import { drawIntervals } from "../../src/maelstrom/schedule.js";
 import {
-  listWaits,
-  toFailover,
   listKnownFaults,
   listProblems,
+  listWaits,
   planReference,
+  toFailover,
   unfoldPlan,
 } from "../config/plan-test.js";
-import { drawIntervals } from "../../src/maelstrom/schedule.js";
 import { shortenLists } from "../wording.js";
-import type { ResolvedTest } from "../../src/core/resolved-test.js";
+import { planStore } from "./plan-store.js";
 
 /** The trials of a run whose baseline has this leader, besides the measurement. */
 function unfold(resolved: ResolvedTest, leader: string | null = null, ms: number | null = 1000) {

@@ -2,15 +2,15 @@
 
 import { expect, test } from "vitest";
 import { createPlan } from "../../src/config/choose-plan.js";
-import { runTest } from "../../src/harness/run-test.js";
+import type { ResolvedTest } from "../../src/core/resolved-test.js";
 import { type Action, listFaults, type Trial, UNCOUNTED_MESSAGES } from "../../src/core/trial.js";
+import { requireValue } from "../../src/core/usage-error.js";
 import { findReached } from "../../src/diagnosis/outline.js";
+import { runTest } from "../../src/harness/run-test.js";
 import { buildWalk } from "../../src/plan/walk.js";
 import { parseWalk } from "../../src/plan/walk-text.js";
-import { requireValue } from "../../src/core/usage-error.js";
 import { planReference } from "../config/plan-test.js";
 import { planStore } from "./plan-store.js";
-import type { ResolvedTest } from "../../src/core/resolved-test.js";
 
 const arrange = (resolved: ResolvedTest, failoverMs = 1000) =>
   createPlan(resolved).arrange!({ leader: "n1", failover: { state: "known", ms: failoverMs } });

@@ -6,16 +6,16 @@ import type { Time } from "../../nemesis/time.js";
 import { createPlan } from "../../src/config/choose-plan.js";
 import type { ClusterClients } from "../../src/core/database.js";
 import { SILENT_OBSERVER } from "../../src/core/observer.js";
+import type { ResolvedTest } from "../../src/core/resolved-test.js";
 import type { TestSpec } from "../../src/core/test-spec.js";
+import { HistoryWriter } from "../../src/directory/history-writer.js";
 import { describeClients } from "../../src/reference/reference.js";
 import { configureStore, type StoreConfig } from "../../src/reference/settings.js";
 import {
   SimulatedCluster,
   type SimulatedClusterOptions,
 } from "../../src/reference/simulated-cluster.js";
-import { HistoryWriter } from "../../src/directory/history-writer.js";
 import { runTrials } from "../../src/run/run-trials.js";
-import type { ResolvedTest } from "../../src/core/resolved-test.js";
 
 export interface SimulationSettings extends Pick<SimulatedClusterOptions, "network"> {
   /** Called before the clients start, for faults that are not in the schedule. */

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import type { HistoryEvent, Json } from "../../checker/history/event.js";
 import type { History } from "../../checker/history/operation.js";
 import { pairEvents } from "../../checker/history/pair.js";
-import { listLeaderships, listLeaderChanges } from "../../checker/run/leaders.js";
+import { listLeaderChanges, listLeaderships } from "../../checker/run/leaders.js";
 import { describeLanes } from "../../src/report/lanes.js";
 
 /** Event i happens at i seconds. */

@@ -1,12 +1,12 @@
 import { expect, test } from "vitest";
 import { clientOf, type Operation } from "../../checker/history/operation.js";
+import { formatOperation, toShownOperation } from "../../src/diagnosis/format.js";
 import {
   NO_COMPLETION,
-  packOperations,
   OUTCOME_TYPES,
+  packOperations,
   unpackOperations,
 } from "../../src/report/packed.js";
-import { formatOperation, toShownOperation } from "../../src/diagnosis/format.js";
 import { FAULTS, HOSTILE, makeHistory } from "./sample-runs.js";
 
 const history = makeHistory({ operations: 9000, seconds: 30, faults: FAULTS }).operations;

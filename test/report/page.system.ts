@@ -6,12 +6,12 @@ import { pathToFileURL } from "node:url";
 import type { Page } from "playwright-core";
 import { afterAll, beforeAll, describe, expect, test } from "vitest";
 import { type ReportInput, renderReport } from "../../src/report/report.js";
-import { type Browser, hasNoBrowser, openBrowser, findFaults } from "./browser.js";
+import { type Browser, findFaults, hasNoBrowser, openBrowser } from "./browser.js";
+import { failedWalk } from "./failed-walk.js";
 import { overdrawnRun } from "./own-model.js";
 import * as samples from "./sample-runs.js";
-import { simulateRun, STALE_FOLLOWERS } from "./simulated-run.js";
+import { STALE_FOLLOWERS, simulateRun } from "./simulated-run.js";
 import { brokenRun, hostileTransactions, manyRun, ringRun } from "./transactions.js";
-import { failedWalk } from "./failed-walk.js";
 import { hostileSet, WORKLOADS } from "./workloads.js";
 
 test("CI has a browser for these tests", () => {

@@ -3,15 +3,15 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { runTest } from "../../src/harness/run-test.js";
-import type { Test } from "../../src/config/test.js";
-import { workloads } from "../../src/workload/presets.js";
-import { recountFigures } from "./recount-figures.js";
-import { recountExplanations } from "./recount.js";
 import { normalizeOptions } from "../../src/config/options.js";
+import type { Test } from "../../src/config/test.js";
+import { runTest } from "../../src/harness/run-test.js";
 import { drawIntervals } from "../../src/maelstrom/schedule.js";
-import { planReference } from "../config/plan-test.js";
+import { workloads } from "../../src/workload/presets.js";
 import { freshDir } from "../cli/kvtest.js";
+import { planReference } from "../config/plan-test.js";
+import { recountExplanations } from "./recount.js";
+import { recountFigures } from "./recount-figures.js";
 
 type Settings = Partial<Test<never>>;
 

@@ -1,8 +1,8 @@
 /** `npm run soak -- recount` does the same for 200 runs. */
 
 import { expect, test } from "vitest";
-import { recountRun, recountSimulatedRuns } from "./recount-runs.js";
 import { longTest } from "../long-tests.js";
+import { recountRun, recountSimulatedRuns } from "./recount-runs.js";
 
 longTest(
   "a recount from the history agrees with every figure, title, sentence and arrow",

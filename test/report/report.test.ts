@@ -1,10 +1,10 @@
 import { createHash } from "node:crypto";
 import { expect, test } from "vitest";
 import { renderReport } from "../../src/report/report.js";
+import { rounds } from "../rounds.js";
 import * as samples from "./sample-runs.js";
 import { brokenRun, hostileTransactions } from "./transactions.js";
 import { hostileSet } from "./workloads.js";
-import { rounds } from "../rounds.js";
 
 const KINDS = {
   invalid: samples.invalidRun(),

@@ -3,6 +3,7 @@
  * so that they cover everything that the types allow.
  */
 
+import { type CheckerName, toCheckerName } from "../../checker/checker-names.js";
 import type { FaultEvent, Json } from "../../checker/history/event.js";
 import type { History, Operation } from "../../checker/history/operation.js";
 import type { LinearizabilityDetails } from "../../checker/linearizability/details.js";
@@ -15,7 +16,6 @@ import { describeReferenceStore } from "../../src/reference/reference.js";
 import { configureStore } from "../../src/reference/settings.js";
 import type { ReportInput, RunVerdict } from "../../src/report/report.js";
 import { workloads } from "../../src/workload/presets.js";
-import { type CheckerName, toCheckerName } from "../../checker/checker-names.js";
 
 /** Creates a random number generator: mulberry32. */
 const createRandom = (seed: number): (() => number) => {

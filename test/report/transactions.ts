@@ -1,12 +1,12 @@
 /** Runs of transactions, with the verdicts of the isolation checker. */
 
 import { checkIsolation, type IsolationOptions } from "../../checker/check-isolation.js";
-import type { IsolationDetails } from "../../checker/isolation/details.js";
-import { fromOperations } from "../../checker/history/transactions.js";
-import type { TransactionWorkload } from "../../checker/history/transaction-columns.js";
 import type { OpEvent } from "../../checker/history/event.js";
 import type { History } from "../../checker/history/operation.js";
 import { pairEvents } from "../../checker/history/pair.js";
+import type { TransactionWorkload } from "../../checker/history/transaction-columns.js";
+import { fromOperations } from "../../checker/history/transactions.js";
+import type { IsolationDetails } from "../../checker/isolation/details.js";
 import { checkPerformance } from "../../checker/run/performance.js";
 import type { CheckResult } from "../../checker/verdict.js";
 import type { ReportInput } from "../../src/report/report.js";

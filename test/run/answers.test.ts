@@ -5,9 +5,9 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { WORKLOADS } from "../../src/workload/presets.js";
 import { repoRoot } from "../cli/kvtest.js";
+import { oneIn } from "../long-tests.js";
 import { createLyingStore } from "./lying-store.js";
 import { runService } from "./virtual-service.js";
-import { oneIn } from "../long-tests.js";
 
 const page = readFileSync(join(repoRoot, "checker/answers.md"), "utf8");
 const CHECKED = [...page.matchAll(/^\| (`.*?`) \| (.*?) \| .* \|$/gm)].flatMap(

@@ -1,11 +1,11 @@
 /** What a run asks for and waits for, so that its answers are decided and not guessed. */
 
 import { expect, test } from "vitest";
+import { measurePerformance } from "../../checker/run/performance.js";
+import { describeTrialService } from "../../checker/run/performance-text.js";
 import { listTrials } from "../../checker/run/run-record.js";
 import { runTest } from "../../src/harness/run-test.js";
 import { planReference } from "../config/plan-test.js";
-import { measurePerformance } from "../../checker/run/performance.js";
-import { describeTrialService } from "../../checker/run/performance-text.js";
 
 const simulate = (options: Parameters<typeof planReference>[0]) =>
   runTest(planReference({ simulate: true, nodes: 3, rate: 100, timeLimit: 2, ...options }), {

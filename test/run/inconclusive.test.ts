@@ -8,17 +8,17 @@ import type { HistoryEvent } from "../../checker/history/event.js";
 import { pairEvents } from "../../checker/history/pair.js";
 import { judgeHistory, type RunVerdict } from "../../checker/judge.js";
 import { NO_UNDO_JOURNAL } from "../../nemesis/host/undo-journal.js";
-import { type Fault, FAULT_KINDS, type System } from "../../nemesis/index.js";
+import { FAULT_KINDS, type Fault, type System } from "../../nemesis/index.js";
+import { createJudgeOptions } from "../../src/check/judge-options.js";
 import { createPlan } from "../../src/config/choose-plan.js";
 import { SILENT_OBSERVER } from "../../src/core/observer.js";
 import type { TestCluster } from "../../src/core/test-cluster.js";
+import { HistoryWriter } from "../../src/directory/history-writer.js";
 import { describeClients } from "../../src/reference/reference.js";
 import { SimulatedCluster } from "../../src/reference/simulated-cluster.js";
-import { HistoryWriter } from "../../src/directory/history-writer.js";
-import { createJudgeOptions } from "../../src/check/judge-options.js";
 import { runTrials } from "../../src/run/run-trials.js";
 import { planReference, withFaults } from "../config/plan-test.js";
-import { FAULTS, createNoOpSystem, nodes } from "../nemesis/no-op-system.js";
+import { createNoOpSystem, FAULTS, nodes } from "../nemesis/no-op-system.js";
 import { storeOf } from "../reference/simulate.js";
 
 /** Runs two simulated nodes with one fault, which is injected into `system` if given. */

@@ -3,12 +3,12 @@
 import { readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
+import { findDetails } from "../../checker/checks.js";
 import type { RunVerdict } from "../../checker/judge.js";
 import { freshDir, kvtestHere, repoRoot } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
-import { storeOf } from "../reference/simulate.js";
-import { findDetails } from "../../checker/checks.js";
 import { longTest, oneIn } from "../long-tests.js";
+import { storeOf } from "../reference/simulate.js";
 
 const dir = freshDir();
 afterAll(() => rmSync(dir, { recursive: true, force: true }));

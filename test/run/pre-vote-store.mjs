@@ -16,9 +16,10 @@
 //   follower lacks those entries.
 // - unknown-is-refused (ScyllaDB 7258): a leader steps down with a recent compare-and-set in
 //   flight.
+
+import { randomBytes } from "node:crypto";
 import fs from "node:fs";
 import http from "node:http";
-import { randomBytes } from "node:crypto";
 
 const [me, port, dir, peerList = ""] = process.argv.slice(2);
 const HEARTBEAT = 100,

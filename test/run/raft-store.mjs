@@ -8,6 +8,7 @@ import { randomUUID } from "node:crypto";
 import fs from "node:fs";
 import http from "node:http";
 import { setTimeout as sleep } from "node:timers/promises";
+
 const [me, port, dir, list] = process.argv.slice(2),
   env = process.env;
 const peers = Object.fromEntries(list.split(",").map((p) => p.split("="))),

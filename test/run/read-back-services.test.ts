@@ -8,9 +8,9 @@ import type { Json } from "../../checker/history/event.js";
 import type { Trial } from "../../src/core/trial.js";
 import type { DatabaseClient } from "../../src/database/definition.js";
 import { listTableCells } from "../../src/diagnosis/trial-table.js";
-import { type Library, runService, sleep } from "./virtual-service.js";
 import { wait } from "../../src/plan/cast.js";
 import { hideNumbers } from "../wording.js";
+import { type Library, runService, sleep } from "./virtual-service.js";
 
 const TRIALS = ["first", "second", "third"].map(
   (name): Trial => ({ name, actions: [wait(10_000)] }),

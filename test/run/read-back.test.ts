@@ -5,14 +5,14 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { Json } from "../../checker/history/event.js";
 import { readRunRecord } from "../../checker/run/run-record.js";
-import { runTest } from "../../src/harness/run-test.js";
 import type { Trial } from "../../src/core/trial.js";
 import { listTableCells } from "../../src/diagnosis/trial-table.js";
+import { runTest } from "../../src/harness/run-test.js";
+import { wait } from "../../src/plan/cast.js";
 import { freshDir } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
-import { runService } from "./virtual-service.js";
-import { wait } from "../../src/plan/cast.js";
 import { oneIn } from "../long-tests.js";
+import { runService } from "./virtual-service.js";
 
 const CALM: Trial = { name: "calm", actions: [wait(1000)] };
 const KILL: Trial = {

@@ -1,13 +1,13 @@
 /** Every kind of operation must be served again after a trial. The store runs in virtual time. */
 
 import { expect, test } from "vitest";
+import type { Json } from "../../checker/base/json.js";
 import type { Trial } from "../../src/core/trial.js";
 import { type DatabaseClient, DefiniteError } from "../../src/database/database-client.js";
+import { wait } from "../../src/plan/cast.js";
+import { oneIn } from "../long-tests.js";
 import { createLyingStore } from "./lying-store.js";
 import { type Library, runService } from "./virtual-service.js";
-import { wait } from "../../src/plan/cast.js";
-import type { Json } from "../../checker/base/json.js";
-import { oneIn } from "../long-tests.js";
 
 const TRIAL: Trial = { name: "first", actions: [wait(5000)] };
 

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import type { Trial, Action } from "../../src/core/trial.js";
+import type { Action, Trial } from "../../src/core/trial.js";
 import { freshDir, kvtest, listProcesses } from "../cli/kvtest.js";
 
 interface FaultLine {

@@ -1,18 +1,18 @@
-import { execa } from "execa";
-import { existsSync, readFileSync } from "node:fs";
 import { once } from "node:events";
+import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
+import { execa } from "execa";
 import { expect, test } from "vitest";
 import type { RunVerdict } from "../../checker/judge.js";
 import {
-  repeatUntil,
   freshDir,
   isInvalid,
   kvtest,
+  kvtestHere,
   listProcesses,
   program,
+  repeatUntil,
   until,
-  kvtestHere,
 } from "../cli/kvtest.js";
 
 const jsonOf = (stdout: string) => JSON.parse(stdout) as RunVerdict & { dir: string; seed: number };

@@ -2,9 +2,9 @@
 
 import { expect, test } from "vitest";
 import { type DatabaseClient, DefiniteError } from "../../src/index.js";
+import { oneIn } from "../long-tests.js";
 import { createLyingStore } from "./lying-store.js";
 import { type Library, runService } from "./virtual-service.js";
-import { oneIn } from "../long-tests.js";
 
 /** The store refuses one method from the middle of a fault until some seconds after its end. */
 async function judge(

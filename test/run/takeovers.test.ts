@@ -9,12 +9,12 @@ import { listTrials } from "../../checker/run/run-record.js";
 import { countSituations } from "../../checker/run/situations.js";
 import { sleep } from "../../nemesis/timeout.js";
 import { createJudgeOptions } from "../../src/check/judge-options.js";
+import { diagnose } from "../../src/diagnosis/violations.js";
+import { runTest } from "../../src/harness/run-test.js";
 import { PROBE_KEYS } from "../../src/run/prober.js";
 import { planReference } from "../config/plan-test.js";
-import { simulateEvents, type SimulationSettings } from "../reference/simulate.js";
-import { runTest } from "../../src/harness/run-test.js";
-import { diagnose } from "../../src/diagnosis/violations.js";
 import { oneIn } from "../long-tests.js";
+import { type SimulationSettings, simulateEvents } from "../reference/simulate.js";
 
 const NODES = ["n1", "n2", "n3"];
 const findOwner = (key: string): string => NODES[key.charCodeAt(key.length - 1) % NODES.length]!;

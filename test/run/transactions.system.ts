@@ -5,13 +5,13 @@ import type { IsolationDetails } from "../../checker/isolation/details.js";
 import type { RunVerdict } from "../../checker/judge.js";
 import {
   type CommandResult,
-  repeatUntil,
   freshDir,
-  isInvalid,
   isDecided,
+  isInvalid,
   kvtest,
-  listProcesses,
   kvtestHere,
+  listProcesses,
+  repeatUntil,
 } from "../cli/kvtest.js";
 
 interface FinishedRun {

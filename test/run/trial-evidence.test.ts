@@ -1,17 +1,17 @@
 /** A trial records only what it has seen: who led, and whether the cluster went on without it. */
 
 import { expect, test } from "vitest";
-import type { Trial, Action, Load } from "../../src/core/trial.js";
-import { planReference } from "../config/plan-test.js";
-import { simulateEvents, type SimulationSettings } from "../reference/simulate.js";
+import { isOpEvent } from "../../checker/history/event.js";
+import { pairEvents } from "../../checker/history/pair.js";
+import { judgeHistory } from "../../checker/judge.js";
+import { findFailoverMs, hasFailedOver, listOutages } from "../../checker/run/outages.js";
+import { createJudgeOptions } from "../../src/check/judge-options.js";
+import { overrideClient } from "../../src/core/client.js";
+import type { Action, Load, Trial } from "../../src/core/trial.js";
 import { awaitWrites, inject, injectAfterWrite, REVERT_ALL, wait } from "../../src/plan/cast.js";
 import { createNumbering } from "../../src/plan/written-plan.js";
-import { isOpEvent } from "../../checker/history/event.js";
-import { findFailoverMs, hasFailedOver, listOutages } from "../../checker/run/outages.js";
-import { pairEvents } from "../../checker/history/pair.js";
-import { overrideClient } from "../../src/core/client.js";
-import { judgeHistory } from "../../checker/judge.js";
-import { createJudgeOptions } from "../../src/check/judge-options.js";
+import { planReference } from "../config/plan-test.js";
+import { type SimulationSettings, simulateEvents } from "../reference/simulate.js";
 
 // With sessions, a client sends nothing while it waits for a reply.
 const SMALL = {

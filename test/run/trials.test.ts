@@ -3,19 +3,19 @@
 import { expect, test } from "vitest";
 import { isObject } from "../../checker/base/json.js";
 import { addTo } from "../../checker/base/lists.js";
-import type { Operation } from "../../checker/history/operation.js";
 import { type HistoryEvent, isOpEvent } from "../../checker/history/event.js";
+import type { Operation } from "../../checker/history/operation.js";
 import { pairEvents } from "../../checker/history/pair.js";
 import { judgeHistory } from "../../checker/judge.js";
+import { findFailoverMs, listOutages } from "../../checker/run/outages.js";
 import { readRunRecord } from "../../checker/run/run-record.js";
 import { listKinds } from "../../checker/run/services.js";
-import { runTest } from "../../src/harness/run-test.js";
 import { createJudgeOptions } from "../../src/check/judge-options.js";
+import { runTest } from "../../src/harness/run-test.js";
 import { planReference } from "../config/plan-test.js";
-import { simulateEvents } from "../reference/simulate.js";
-import { findFailoverMs, listOutages } from "../../checker/run/outages.js";
-import { rounds } from "../rounds.js";
 import { longTest, oneIn } from "../long-tests.js";
+import { simulateEvents } from "../reference/simulate.js";
+import { rounds } from "../rounds.js";
 import { expectStatus, hideNumbers } from "../wording.js";
 
 const SMALL = { simulate: true, nodes: 3, rate: 60, concurrency: 6 };

@@ -6,8 +6,9 @@
 import { expect } from "vitest";
 import type { LinkCounters, Network } from "../../nemesis/system.js";
 import type { Time } from "../../nemesis/time.js";
-import { loadDatabase } from "../../src/config/load.js";
 import { createPlan } from "../../src/config/choose-plan.js";
+import { loadDatabase } from "../../src/config/load.js";
+import { withOptions } from "../../src/config/options.js";
 import { requireResolved } from "../../src/config/resolve-test.js";
 import type { StartContext } from "../../src/core/database.js";
 import { completeObserver, type Learned, type RunObserver } from "../../src/core/observer.js";
@@ -16,11 +17,10 @@ import type { Trial } from "../../src/core/trial.js";
 import { connectClients, type DefinedDatabase } from "../../src/database/create-database.js";
 import { type DatabaseClient } from "../../src/database/definition.js";
 import type { ReachableCluster } from "../../src/database/reachable-cluster.js";
+import type { GivenOptions } from "../../src/option.js";
 import { run } from "../../src/run/run.js";
 import { freshDir } from "../cli/kvtest.js";
 import { VirtualTime } from "../nemesis/virtual-time.js";
-import type { GivenOptions } from "../../src/option.js";
-import { withOptions } from "../../src/config/options.js";
 
 /** A library's view: its timers, and a call of its node over the links of its client. */
 export interface Library {

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { parse } from "yaml";
-import { formatOwnSuite } from "../../src/setup/init/files.js";
 import { adoptPorts, draftDefinition } from "../../src/setup/init/draft.js";
+import { formatOwnSuite } from "../../src/setup/init/files.js";
 
 const DRAFT = { name: "db", start: { command: "kv" }, port: 8001 };
 

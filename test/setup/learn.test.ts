@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { inspectCluster } from "../../src/database/smoke-test/check-definition.js";
-import type { ReachableCluster } from "../../src/database/reachable-cluster.js";
 import type { DatabaseDefinition } from "../../src/database/definition.js";
+import type { ReachableCluster } from "../../src/database/reachable-cluster.js";
+import { inspectCluster } from "../../src/database/smoke-test/check-definition.js";
 import { learnReplies } from "../../src/setup/init/learn.js";
 import { serveInMemory } from "../database/http-store.js";
 import { VirtualTime } from "../nemesis/virtual-time.js";

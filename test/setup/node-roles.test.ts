@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import type { DatabaseDefinition } from "../../src/database/definition.js";
-import { inspectCluster } from "../../src/database/smoke-test/check-definition.js";
 import type { ReachableCluster } from "../../src/database/reachable-cluster.js";
+import { inspectCluster } from "../../src/database/smoke-test/check-definition.js";
 import {
   chooseNodes,
   describeAnswers,

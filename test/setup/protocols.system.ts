@@ -22,14 +22,14 @@ import { parse } from "yaml";
 import { EDGE_CASE_NAMES } from "../../checker/edge-cases.js";
 import { findExecutable } from "../../nemesis/host/run-program.js";
 import { REAL_TIME } from "../../nemesis/time.js";
-import { parseDefinition } from "../../src/database/definition-schema.js";
 import {
   createDatabaseClient,
   type DatabaseDefinition,
   DefiniteError,
 } from "../../src/database/definition.js";
-import { inspectCluster } from "../../src/database/smoke-test/check-definition.js";
+import { parseDefinition } from "../../src/database/definition-schema.js";
 import { findEndpoint, type ReachableCluster } from "../../src/database/reachable-cluster.js";
+import { inspectCluster } from "../../src/database/smoke-test/check-definition.js";
 import { loadTls } from "../../src/database/tls.js";
 import { readCommands } from "../../src/setup/init/commands.js";
 import type { Pasted } from "../../src/setup/init/curl.js";

@@ -5,7 +5,7 @@
 
 import { describe, expect, test } from "vitest";
 import { DATABASES } from "../../src/database/known/catalogue.js";
-import { repeatUntil, isInvalid, isDecided } from "../cli/kvtest.js";
+import { isDecided, isInvalid, repeatUntil } from "../cli/kvtest.js";
 import { missingFor } from "../database/installed.js";
 import { runDatabase } from "../database/run-database.js";
 

@@ -8,11 +8,11 @@ import { describe, expect, test } from "vitest";
 import { findFaketime } from "../../nemesis/host/faketime.js";
 import { findExecutable } from "../../nemesis/host/run-program.js";
 import {
-  repeatUntil,
   freshDir,
   kvtest,
   listProcesses,
   program,
+  repeatUntil,
   repoRoot,
   until,
 } from "../cli/kvtest.js";

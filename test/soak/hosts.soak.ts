@@ -3,8 +3,8 @@
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { startSshHosts, type SshHosts } from "../cluster/ssh-hosts.js";
-import { repeatUntil, freshDir, isDecided, type RunningCommand, until } from "../cli/kvtest.js";
+import { freshDir, isDecided, type RunningCommand, repeatUntil, until } from "../cli/kvtest.js";
+import { type SshHosts, startSshHosts } from "../cluster/ssh-hosts.js";
 
 let hosts: SshHosts;
 let out: string;

@@ -7,7 +7,7 @@ import { execFileSync } from "node:child_process";
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { repeatUntil, freshDir, isDecided, kvtest, until } from "../cli/kvtest.js";
+import { freshDir, isDecided, kvtest, repeatUntil, until } from "../cli/kvtest.js";
 import { runDatabase } from "../database/run-database.js";
 
 const IMAGE = "localhost/kvtest-postgres:1";

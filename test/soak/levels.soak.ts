@@ -12,7 +12,7 @@ import { smallEvents } from "../checker/isolation/random-history.js";
 import { between, drawn } from "../drawn.js";
 import { rounds } from "../rounds.js";
 import { simulateHistory } from "../workload/simulate-generator.js";
-import { transactionalStore, type TxnAnomaly } from "../workload/transactional-store.js";
+import { type TxnAnomaly, transactionalStore } from "../workload/transactional-store.js";
 
 const WORKLOADS = ["list-append", "rw-register"] as const;
 

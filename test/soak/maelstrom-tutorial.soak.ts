@@ -5,10 +5,10 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import {
   type CommandResult,
-  repeatUntil,
   freshDir,
   kvtest,
   listProcesses,
+  repeatUntil,
   repoRoot,
 } from "../cli/kvtest.js";
 

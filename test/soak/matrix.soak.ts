@@ -7,10 +7,10 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { RunVerdict } from "../../checker/index.js";
-import { formatOptions } from "../../src/config/options.js";
 import { toOptions } from "../../src/batch/sweep/settings.js";
-import { MATRIX_FAULTS } from "../../src/reference/modes/promises.js";
+import { formatOptions } from "../../src/config/options.js";
 import { readHistoryFile } from "../../src/directory/history-file.js";
+import { MATRIX_FAULTS } from "../../src/reference/modes/promises.js";
 import { freshDir, kvtestHere } from "../cli/kvtest.js";
 import {
   findProperties,

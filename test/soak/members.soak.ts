@@ -4,7 +4,7 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { RunVerdict } from "../../checker/judge.js";
-import { repeatUntil, freshDir, isDecided, kvtest, listProcesses } from "../cli/kvtest.js";
+import { freshDir, isDecided, kvtest, listProcesses, repeatUntil } from "../cli/kvtest.js";
 
 async function runValid(...flags: string[]) {
   const out = freshDir();

@@ -13,8 +13,8 @@ import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import type { CampaignReport } from "../../src/batch/campaign/campaign-report.js";
 import { freshDir, kvtest, repoRoot } from "../cli/kvtest.js";
-import { install, type Version } from "./versions.js";
 import { rounds } from "../rounds.js";
+import { install, type Version } from "./versions.js";
 
 interface Row {
   /** The first cell in the guide begins with it. */

@@ -2,9 +2,9 @@
 
 import { expect, test } from "vitest";
 import type { RunVerdict } from "../../checker/judge.js";
-import { huntBug, createBugHunt, huntWithSeed, withoutBug } from "../reference/server/hunt/hunt.js";
-import { ALL_BUGS } from "../reference/server/hunt/variants.js";
 import { freshDir, kvtest, listProcesses } from "../cli/kvtest.js";
+import { createBugHunt, huntBug, huntWithSeed, withoutBug } from "../reference/server/hunt/hunt.js";
+import { ALL_BUGS } from "../reference/server/hunt/variants.js";
 import { killAll } from "../reference/server/kill-all.js";
 import { raftConfig } from "../reference/server/protocol/single-node.js";
 import { RealCluster } from "../reference/server/real-node.js";

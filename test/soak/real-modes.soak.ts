@@ -7,12 +7,12 @@ import { expect, test } from "vitest";
 import type { RunVerdict } from "../../checker/judge.js";
 import {
   type CommandResult,
-  repeatUntil,
   freshDir,
-  isInvalid,
   isDecided,
+  isInvalid,
   kvtest,
   listProcesses,
+  repeatUntil,
 } from "../cli/kvtest.js";
 
 /**

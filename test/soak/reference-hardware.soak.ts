@@ -3,8 +3,8 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
 import type { Fault } from "../../nemesis/fault.js";
-import { type Injector, createInjector } from "../../nemesis/inject/injector.js";
-import type { InjectionResult, Damage, DiskFailure } from "../../nemesis/system.js";
+import { createInjector, type Injector } from "../../nemesis/inject/injector.js";
+import type { Damage, DiskFailure, InjectionResult } from "../../nemesis/system.js";
 import { type ReferenceCluster, startReferenceCluster } from "../../src/reference/start-cluster.js";
 
 const started: { cluster: ReferenceCluster; dir: string }[] = [];

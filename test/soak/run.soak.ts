@@ -2,7 +2,7 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { RunVerdict } from "../../checker/judge.js";
-import { repeatUntil, freshDir, isDecided, kvtest, listProcesses } from "../cli/kvtest.js";
+import { freshDir, isDecided, kvtest, listProcesses, repeatUntil } from "../cli/kvtest.js";
 
 const jsonOf = (stdout: string) => JSON.parse(stdout) as RunVerdict & { dir: string; seed: number };
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { repeatUntil, freshDir, isInvalid, kvtest } from "../cli/kvtest.js";
+import { freshDir, isInvalid, kvtest, repeatUntil } from "../cli/kvtest.js";
 import { torture } from "../torture/torture.js";
 
 const RUN = ["run", "--simulate", "--quiet", "--rate", "100", "--nemesis", "partition"];

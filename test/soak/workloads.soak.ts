@@ -1,9 +1,9 @@
 /** Transactional workloads on real clusters, with sufficient and insufficient isolation. */
 
 import { expect, test } from "vitest";
-import { type RunVerdict, checkerForWorkload } from "../../checker/judge.js";
+import { checkerForWorkload, type RunVerdict } from "../../checker/judge.js";
 import { WORKLOADS } from "../../src/workload/presets.js";
-import { repeatUntil, freshDir, kvtest, listProcesses } from "../cli/kvtest.js";
+import { freshDir, kvtest, listProcesses, repeatUntil } from "../cli/kvtest.js";
 
 const TRANSACTIONAL = [...WORKLOADS.values()]
   .map((preset) => preset())

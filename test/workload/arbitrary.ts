@@ -6,9 +6,9 @@
 import * as fc from "fast-check";
 import { limit, timeLimit, untilOk, untilResult } from "../../src/workload/bounds.js";
 import {
+  generateObservingOps,
   generateOps,
   generateStatefulOps,
-  generateObservingOps,
   once,
   repeatOp,
 } from "../../src/workload/generate-ops.js";

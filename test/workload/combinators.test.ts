@@ -2,25 +2,25 @@ import { expect, test } from "vitest";
 import type { OpEvent } from "../../checker/history/event.js";
 import { limit, timeLimit, untilOk } from "../../src/workload/bounds.js";
 import {
-  generateOps,
   generateObservingOps,
+  generateOps,
   once,
   repeatOp,
 } from "../../src/workload/generate-ops.js";
-import type { GeneratorContext, Generator } from "../../src/workload/generator.js";
+import type { Generator, GeneratorContext } from "../../src/workload/generator.js";
 import { concurrentKeys } from "../../src/workload/keys.js";
 import { mix } from "../../src/workload/mix.js";
 import { pace } from "../../src/workload/pacing.js";
-import { simulateHistory, simulateGenerator } from "./simulate-generator.js";
 import { andThen, phases } from "../../src/workload/sequence.js";
 import { keySlots } from "../../src/workload/slots.js";
 import { PENDING_STEP } from "../../src/workload/step.js";
 import { eachThread } from "../../src/workload/threads.js";
+import { simulateGenerator, simulateHistory } from "./simulate-generator.js";
 import {
   atomicRegisters,
-  unreliableStore,
-  reliableStore,
   instantStore,
+  reliableStore,
+  unreliableStore,
 } from "./simulated-stores.js";
 
 const MS = 1e6;

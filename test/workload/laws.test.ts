@@ -3,11 +3,11 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { OpEvent } from "../../checker/history/event.js";
 import { limit } from "../../src/workload/bounds.js";
-import type { GeneratorContext, Generator, GeneratorStep } from "../../src/workload/generator.js";
-import { simulateHistory, simulateGenerator, validateInvocation } from "./simulate-generator.js";
-import { atomicRegisters, unreliableStore, instantStore } from "./simulated-stores.js";
-import { type Sample, trees } from "./arbitrary.js";
+import type { Generator, GeneratorContext, GeneratorStep } from "../../src/workload/generator.js";
 import { rounds } from "../rounds.js";
+import { type Sample, trees } from "./arbitrary.js";
+import { simulateGenerator, simulateHistory, validateInvocation } from "./simulate-generator.js";
+import { atomicRegisters, instantStore, unreliableStore } from "./simulated-stores.js";
 
 const settings: fc.Parameters<unknown> = {
   numRuns: rounds(800),

@@ -3,17 +3,17 @@ import type { OpEvent } from "../../checker/history/event.js";
 import { limit } from "../../src/workload/bounds.js";
 import { generateOps, repeatOp } from "../../src/workload/generate-ops.js";
 import type { Generator } from "../../src/workload/generator.js";
-import { simulateHistory, simulateGenerator, validateInvocation } from "./simulate-generator.js";
 import { PENDING_STEP } from "../../src/workload/step.js";
+import { rounds } from "../rounds.js";
+import { isLinearizable } from "./linearizable.js";
+import { simulateGenerator, simulateHistory, validateInvocation } from "./simulate-generator.js";
 import {
   atomicRegisters,
-  unreliableStore,
-  reliableStore,
   instantStore,
+  reliableStore,
   staleRegisters,
+  unreliableStore,
 } from "./simulated-stores.js";
-import { isLinearizable } from "./linearizable.js";
-import { rounds } from "../rounds.js";
 
 const reads = repeatOp({ f: "read", key: "x", value: null });
 const ends = (events: readonly OpEvent[]) => events.filter(({ type }) => type !== "invoke");

@@ -4,7 +4,7 @@
  */
 
 import type { EventType, Json, OpEvent } from "../../checker/history/event.js";
-import type { GeneratorContext, Generator, Invocation } from "../../src/workload/generator.js";
+import type { Generator, GeneratorContext, Invocation } from "../../src/workload/generator.js";
 import { earlierTime } from "../../src/workload/step.js";
 
 /** The reply to the client. */

@@ -4,9 +4,9 @@
  * not.
  */
 
-import type { Json, OpEvent } from "../../checker/history/event.js";
-import type { StoreReply, SimulatedStore } from "./simulate-generator.js";
 import { draw } from "../../checker/base/random.js";
+import type { Json, OpEvent } from "../../checker/history/event.js";
+import type { SimulatedStore, StoreReply } from "./simulate-generator.js";
 
 /** Success with the requested value; reads return null. */
 const success = (op: OpEvent): StoreReply => ({ type: "ok", value: op.value });

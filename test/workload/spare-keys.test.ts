@@ -10,10 +10,10 @@ import type { Generator } from "../../src/workload/generator.js";
 import { workloads } from "../../src/workload/presets.js";
 import { addSpareKeys } from "../../src/workload/spare-keys.js";
 import { wrapStep } from "../../src/workload/step.js";
-import { isLinearizable } from "./linearizable.js";
-import { type SimulatedStore, simulateHistory, type StoreReply } from "./simulate-generator.js";
-import { atomicRegisters } from "./simulated-stores.js";
 import { oneIn } from "../long-tests.js";
+import { isLinearizable } from "./linearizable.js";
+import { type SimulatedStore, type StoreReply, simulateHistory } from "./simulate-generator.js";
+import { atomicRegisters } from "./simulated-stores.js";
 
 const concurrency = 10;
 /** The numbers of the operations during which the node of the first client has trouble. */

@@ -3,11 +3,11 @@
  * planted anomaly.
  */
 
+import { isReadOnlyTxn, type MicroOp } from "../../checker/base/micro-op.js";
+import { draw, uniformIndex } from "../../checker/base/random.js";
 import type { Json, OpEvent } from "../../checker/history/event.js";
 import type { TxnMapping } from "../../src/workload/workload.js";
-import type { StoreReply, SimulatedStore } from "./simulate-generator.js";
-import { uniformIndex, draw } from "../../checker/base/random.js";
-import { isReadOnlyTxn, type MicroOp } from "../../checker/base/micro-op.js";
+import type { SimulatedStore, StoreReply } from "./simulate-generator.js";
 
 export interface TxnStoreOptions {
   readonly seed: number;

@@ -12,8 +12,8 @@ import { emptyGenerator } from "../../src/workload/step.js";
 import type { Workload, WorkloadParameters } from "../../src/workload/workload.js";
 import { planReference } from "../config/plan-test.js";
 import { rounds } from "../rounds.js";
-import { simulateHistory, simulateGenerator, type SimulatedStore } from "./simulate-generator.js";
-import { transactionalStore, type TxnAnomaly } from "./transactional-store.js";
+import { type SimulatedStore, simulateGenerator, simulateHistory } from "./simulate-generator.js";
+import { type TxnAnomaly, transactionalStore } from "./transactional-store.js";
 
 const configOf = ({
   workload,

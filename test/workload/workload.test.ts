@@ -5,12 +5,12 @@ import { finalReads } from "../../src/workload/final-reads.js";
 import { pace } from "../../src/workload/pacing.js";
 import { workloads } from "../../src/workload/presets.js";
 import { isLinearizable } from "./linearizable.js";
-import { simulateHistory, simulateGenerator, type SimulatedStore } from "./simulate-generator.js";
+import { type SimulatedStore, simulateGenerator, simulateHistory } from "./simulate-generator.js";
 import {
   atomicRegisters,
-  unreliableStore,
   instantStore,
   staleRegisters,
+  unreliableStore,
 } from "./simulated-stores.js";
 
 type RegisterName = "register" | "unique-register";

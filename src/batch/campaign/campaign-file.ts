@@ -5,10 +5,10 @@
 import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import * as z from "zod";
+import { checkerName } from "../../diagnosis/result-schemas.js";
 import { openResults, readResults } from "../results-file.js";
 import { programStateSchema } from "./program-state.js";
 import { exercised, violation } from "./run-outcome.js";
-import { checkerName } from "../../diagnosis/result-schemas.js";
 
 export const PARTS_MAX = 100_000;
 

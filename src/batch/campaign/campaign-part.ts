@@ -2,7 +2,7 @@
  * Which part of a campaign this process is: from --shard, or from the environment of its job.
  */
 
-import { type Part, PARTS_MAX } from "./campaign-file.js";
+import { PARTS_MAX, type Part } from "./campaign-file.js";
 
 /** A service that starts the same command as several parallel jobs. */
 interface JobRunner {

@@ -1,22 +1,22 @@
 /** Combines the files of all parts of a campaign. Pure. */
 
 import { sumBy } from "es-toolkit";
+import { formatCount } from "../../../checker/base/text.js";
+import type { CheckerName } from "../../../checker/checker-names.js";
 import { wilsonInterval } from "../../../checker/staleness/wilson.js";
 import { formatList } from "../../diagnosis/format.js";
-import { formatCount } from "../../../checker/base/text.js";
 import { findDifference, isSameFailure } from "./campaign.js";
-import { type Exercised, isViolation, NO_RECOVERY, sumExercised } from "./run-outcome.js";
-import { shortCommit } from "./program-state.js";
 import type {
   CampaignBlock,
   CampaignFailure,
   CampaignHeader,
   KnownFailure,
+  PartFile,
   RecheckedFailure,
   RepeatedFailure,
-  PartFile,
 } from "./campaign-file.js";
-import type { CheckerName } from "../../../checker/checker-names.js";
+import { shortCommit } from "./program-state.js";
+import { type Exercised, isViolation, NO_RECOVERY, sumExercised } from "./run-outcome.js";
 
 export interface CampaignReport {
   readonly header: CampaignHeader;

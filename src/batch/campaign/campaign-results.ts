@@ -3,18 +3,18 @@
 import { existsSync } from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { toValidity } from "../../../checker/verdict.js";
+import { readInput } from "../../core/inputs.js";
+import { UsageError } from "../../core/usage-error.js";
 import {
   findPartFiles,
   type KnownFailure,
   knownFailureSchema,
-  readPartFile,
   type PartFile,
+  readPartFile,
 } from "./campaign-file.js";
 import { type CampaignReport, reportCampaign } from "./campaign-report.js";
 import { hasViolation, listOpenQuestions } from "./judge-campaign.js";
 import { findChangeSince } from "./program-state.js";
-import { UsageError } from "../../core/usage-error.js";
-import { readInput } from "../../core/inputs.js";
 
 /**
  * Judges the runs of one part of several. Whether the campaign passes is decided by

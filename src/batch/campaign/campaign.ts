@@ -9,34 +9,34 @@ import { basename, dirname, join, relative } from "node:path";
 import { sumBy } from "es-toolkit";
 import { listUnpromised } from "../../config/possible-faults.js";
 import { readRecordedTest } from "../../config/recorded.js";
-import { formatLikeCommand } from "../../harness/run-test.js";
 import { quoteArgument } from "../../core/quote-argument.js";
-import { hideInOptions, hideInCommand } from "../../core/secrets.js";
+import type { ResolvedTest } from "../../core/resolved-test.js";
+import { hideInCommand, hideInOptions } from "../../core/secrets.js";
 import type { SuiteTestReference } from "../../core/test-spec.js";
 import { DATA_CHECKERS } from "../../diagnosis/outline.js";
+import { formatLikeCommand } from "../../harness/run-test.js";
+import type { EndedRun } from "../evaluations.js";
+import { followMachine } from "../machine.js";
+import { type Runner, type RunRequest, withRunner } from "../runner.js";
+import { Scheduler } from "../scheduler.js";
+import { createRerunLoop, type Rerun, removeFolders } from "../shrink/repeat-test.js";
+import { makeReruns } from "../shrink/reruns.js";
 import {
-  type CampaignBudget,
-  openPartFile,
   type CampaignBlock,
+  type CampaignBudget,
   type CampaignFailure,
   type CampaignHeader,
   type KnownFailure,
-  readPartFile,
-  type RepeatedFailure,
+  openPartFile,
   type Part,
   type PartFile,
   partFileName,
+  type RepeatedFailure,
+  readPartFile,
 } from "./campaign-file.js";
 import { type DrawRequest, RUN_MIN_MS } from "./draw-test.js";
 import { compareProgramStates, findChangeSince } from "./program-state.js";
 import { isViolation, type RunOutcome, sumExercised } from "./run-outcome.js";
-import { type Rerun, createRerunLoop, removeFolders } from "../shrink/repeat-test.js";
-import type { EndedRun } from "../evaluations.js";
-import { type Runner, type RunRequest, withRunner } from "../runner.js";
-import { followMachine } from "../machine.js";
-import { Scheduler } from "../scheduler.js";
-import { makeReruns } from "../shrink/reruns.js";
-import type { ResolvedTest } from "../../core/resolved-test.js";
 
 export interface CampaignTest {
   readonly name: string;

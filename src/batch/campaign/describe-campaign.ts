@@ -5,11 +5,11 @@ import { formatCount } from "../../../checker/base/text.js";
 import { describeReached, listUnreached, sumReached } from "../../../checker/run/situations.js";
 import { toValidity } from "../../../checker/verdict.js";
 import {
+  escapeInvisible,
   formatDuration,
   formatList,
   formatNumber,
   formatPercent,
-  escapeInvisible,
 } from "../../diagnosis/format.js";
 import type { Evidence, Labelled, Search, SearchedTest } from "../search-page.js";
 import type { CampaignBlock, RepeatedFailure } from "./campaign-file.js";

@@ -13,35 +13,35 @@ import { addTo } from "../../../checker/base/lists.js";
 import { toKebabCase } from "../../../checker/base/text.js";
 import { checkerForWorkload } from "../../../checker/judge.js";
 import { createDraw, type LabelledDraw, pickOne } from "../../../nemesis/schedule/draw.js";
+import { isPromised } from "../../config/expected-checks.js";
 import {
-  TEST_OPTIONS,
-  normalizeOptions,
   mergeOptions,
+  normalizeOptions,
+  TEST_OPTIONS,
   WORKLOAD_PREFIX,
   withOptions,
 } from "../../config/options.js";
 import { readDatabaseSettings } from "../../config/placement.js";
-import {
-  configureCluster,
-  resolveOnCluster,
-  type ClusterContext,
-} from "../../config/resolve-test.js";
-import { PLANNED_KINDS } from "../../plan/scripts.js";
 import {
   expectsSomething,
   listPossibleFaults,
   type PossibleFault,
   withoutFaults,
 } from "../../config/possible-faults.js";
+import {
+  type ClusterContext,
+  configureCluster,
+  resolveOnCluster,
+} from "../../config/resolve-test.js";
 import type { Choices } from "../../core/database.js";
-import type { TestSpec, ParseResult } from "../../core/test-spec.js";
-import { readMeta, type GivenOptions } from "../../option.js";
+import type { ResolvedTest, TestSource } from "../../core/resolved-test.js";
+import type { ParseResult, TestSpec } from "../../core/test-spec.js";
+import { type GivenOptions, readMeta } from "../../option.js";
+import { PLANNED_KINDS } from "../../plan/scripts.js";
+import { RANDOM_TRIALS } from "../../plan/standard-plan.js";
 import { REFERENCE } from "../../reference/reference.js";
 import { WORKLOADS } from "../../workload/presets.js";
 import { type Setting, toOptions } from "../sweep/settings.js";
-import { RANDOM_TRIALS } from "../../plan/standard-plan.js";
-import { isPromised } from "../../config/expected-checks.js";
-import type { ResolvedTest, TestSource } from "../../core/resolved-test.js";
 
 export interface DrawnTest {
   readonly resolved: ResolvedTest;

@@ -5,12 +5,15 @@
 
 import { sumBy } from "es-toolkit";
 import * as z from "zod";
-import { wrap } from "../../../checker/base/text.js";
 import { isObject, type Json } from "../../../checker/base/json.js";
 import { countEach } from "../../../checker/base/lists.js";
-import { columnsOf, OK } from "../../../checker/history/operation-columns.js";
+import { wrap } from "../../../checker/base/text.js";
+import type { CheckerName } from "../../../checker/checker-names.js";
+import { findDetails } from "../../../checker/checks.js";
 import type { History } from "../../../checker/history/operation.js";
+import { columnsOf, OK } from "../../../checker/history/operation-columns.js";
 import { isEvidence, type RunVerdict } from "../../../checker/judge.js";
+import { findFailoverMs, hasFailedOver, listOutages } from "../../../checker/run/outages.js";
 import { listTrials, markLoad } from "../../../checker/run/run-record.js";
 import { reachedSchema } from "../../../checker/run/situation-count.js";
 import { sumReached } from "../../../checker/run/situations.js";
@@ -18,12 +21,9 @@ import { describeExample, describeRest, drawFinding } from "../../diagnosis/diag
 import { escapeInvisible } from "../../diagnosis/format.js";
 import { findReached } from "../../diagnosis/outline.js";
 import { explainPattern } from "../../diagnosis/patterns.js";
+import { checkerName } from "../../diagnosis/result-schemas.js";
 import { diagnose, type Violation } from "../../diagnosis/violations.js";
 import type { JudgedHistory } from "../../run/result.js";
-import { findFailoverMs, hasFailedOver, listOutages } from "../../../checker/run/outages.js";
-import { findDetails } from "../../../checker/checks.js";
-import { checkerName } from "../../diagnosis/result-schemas.js";
-import type { CheckerName } from "../../../checker/checker-names.js";
 
 export const violation = z.object({
   /** The checker that found it. */

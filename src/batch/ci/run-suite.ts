@@ -1,20 +1,20 @@
 /** Runs a suite and writes its page, for `kvtest ci` and for the library. */
 
 import { join } from "node:path";
+import { formatSuiteCommand, type SuiteTest } from "../../config/suite.js";
+import { completeObserver } from "../../core/observer.js";
+import { createDirectory, formatRunId } from "../../directory/create-run.js";
+import { CLUSTERS_DIR } from "../../directory/files.js";
+import { requireResourcesOfAll } from "../../harness/requirements.js";
+import { judgeSuite } from "./policy.js";
 import {
   describeFailure,
   type RunTestsOptions,
-  type SelectedTest,
   runTests,
+  type SelectedTest,
   type TestResult,
 } from "./run-tests.js";
-import { type SelectedSuite, listWantedTrials } from "./select-tests.js";
-import { type SuiteTest, formatSuiteCommand } from "../../config/suite.js";
-import { completeObserver } from "../../core/observer.js";
-import { requireResourcesOfAll } from "../../harness/requirements.js";
-import { createDirectory, formatRunId } from "../../directory/create-run.js";
-import { CLUSTERS_DIR } from "../../directory/files.js";
-import { judgeSuite } from "./policy.js";
+import { listWantedTrials, type SelectedSuite } from "./select-tests.js";
 import { writeSuitePage } from "./suite-page.js";
 
 /** What a suite has come to, were it to end now. */

@@ -4,14 +4,15 @@ import { mkdirSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
 import { formatCount } from "../../../checker/base/text.js";
 import { findDetails } from "../../../checker/checks.js";
-import { readRunRecord, ifKnown } from "../../../checker/run/run-record.js";
-import { listMissed, describeMissed } from "../../../checker/run/situations.js";
+import { ifKnown, readRunRecord } from "../../../checker/run/run-record.js";
+import { describeMissed, listMissed } from "../../../checker/run/situations.js";
 import { judgeWithoutLimits } from "../../check/limits.js";
 import { createPlan, listFaultNames } from "../../config/choose-plan.js";
-import type { RunControls } from "../../harness/run-controls.js";
-import type { SuiteTest } from "../../config/suite.js";
 import { readRecordedTest } from "../../config/recorded.js";
+import { withSeed } from "../../config/resolve-test.js";
+import type { SuiteTest } from "../../config/suite.js";
 import { completeObserver, type RunObserver } from "../../core/observer.js";
+import type { ResolvedTest } from "../../core/resolved-test.js";
 import { hideInCommand } from "../../core/secrets.js";
 import { chooseCommand } from "../../core/test-spec.js";
 import { requireValue, UsageError } from "../../core/usage-error.js";
@@ -19,16 +20,21 @@ import { formatFindings, formatTrialTable } from "../../diagnosis/diagnosis-text
 import {
   describeLoad,
   describeLogged,
-  outlineVerdict,
   findReached,
+  outlineVerdict,
 } from "../../diagnosis/outline.js";
 import { joinScorecards, scoreVerdict } from "../../diagnosis/scorecard.js";
 import { joinTables, type TrialTable } from "../../diagnosis/trial-table.js";
 import type { IllustratedViolation } from "../../diagnosis/violations.js";
 import { updateLatestLink } from "../../directory/create-run.js";
+import type { RunControls } from "../../harness/run-controls.js";
+import { describeRunError } from "../../harness/worker.js";
 import type { FinishedRun } from "../../run/result.js";
 import { readRun } from "../evaluations.js";
 import { limitJobs, type Runner, withRunner } from "../runner.js";
+import { repeatViolation } from "../shrink/repeat-violation.js";
+import type { RerunProgress } from "../shrink/reruns.js";
+import { planMeasurement, stretchWalks } from "../shrink/stretch-walks.js";
 import {
   type Attempt,
   countsIfInterrupted,
@@ -37,13 +43,7 @@ import {
   shouldRetry,
   type TestOutcome,
 } from "./policy.js";
-import { repeatViolation } from "../shrink/repeat-violation.js";
-import { planMeasurement, stretchWalks } from "../shrink/stretch-walks.js";
-import type { RerunProgress } from "../shrink/reruns.js";
 import { type Sharing, shareTrials } from "./share-trials.js";
-import { describeRunError } from "../../harness/worker.js";
-import { withSeed } from "../../config/resolve-test.js";
-import type { ResolvedTest } from "../../core/resolved-test.js";
 
 export interface TestResult {
   readonly name: string;

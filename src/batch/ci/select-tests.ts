@@ -1,16 +1,16 @@
 /** Chooses the tests and trials of a suite that are to run, and their seeds. */
 
-import type { Part } from "../campaign/campaign-file.js";
-import { duration, integer, parseValue } from "../../option.js";
-import { requireResolved } from "../../config/resolve-test.js";
-import { type SuiteTest, loadSuite } from "../../config/suite.js";
-import { dropRepeated, type Trial } from "../../core/trial.js";
-import { readPart } from "../campaign/campaign-part.js";
-import { UsageError } from "../../core/usage-error.js";
-import { type SelectedTest, canShareTrials } from "./run-tests.js";
-import { divideScripts } from "./divide-scripts.js";
-import { createPlan } from "../../config/choose-plan.js";
 import { randomInt } from "node:crypto";
+import { createPlan } from "../../config/choose-plan.js";
+import { requireResolved } from "../../config/resolve-test.js";
+import { loadSuite, type SuiteTest } from "../../config/suite.js";
+import { dropRepeated, type Trial } from "../../core/trial.js";
+import { UsageError } from "../../core/usage-error.js";
+import { duration, integer, parseValue } from "../../option.js";
+import type { Part } from "../campaign/campaign-file.js";
+import { readPart } from "../campaign/campaign-part.js";
+import { divideScripts } from "./divide-scripts.js";
+import { canShareTrials, type SelectedTest } from "./run-tests.js";
 
 /** The options of `kvtest ci` that say what runs. They have not been validated. */
 export interface SelectionOptions {

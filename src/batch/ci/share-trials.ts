@@ -9,10 +9,8 @@
  */
 
 import { rmSync } from "node:fs";
-import { listMissed, describeMissed, LONG_MS } from "../../../checker/run/situations.js";
-import type { RunControls } from "../../harness/run-controls.js";
-import { describeRunError } from "../../harness/worker.js";
-import { type Learned, completeObserver } from "../../core/observer.js";
+import { describeMissed, LONG_MS, listMissed } from "../../../checker/run/situations.js";
+import { completeObserver, type Learned } from "../../core/observer.js";
 import {
   dropRepeated,
   estimateDuration,
@@ -26,6 +24,8 @@ import {
   type Trial,
 } from "../../core/trial.js";
 import { findReached } from "../../diagnosis/outline.js";
+import type { RunControls } from "../../harness/run-controls.js";
+import { describeRunError } from "../../harness/worker.js";
 import { isQuiet } from "../../plan/gate.js";
 import { LARGE } from "../../plan/scripts.js";
 import type { FinishedRun } from "../../run/result.js";

@@ -6,17 +6,17 @@ import { errorMessage, formatCount } from "../../../checker/base/text.js";
 import type { SuiteTest } from "../../config/suite.js";
 import type { RunObserver } from "../../core/observer.js";
 import { formatDuration, formatList } from "../../diagnosis/format.js";
-import { PAGE_FILES } from "../../report/page-summary.js";
 import { writeFileAtomically } from "../../directory/create-run.js";
 import { updateIndex } from "../../directory/update-index.js";
+import { PAGE_FILES } from "../../report/page-summary.js";
 import {
   type Evidence,
-  renderSearch,
   type ReportLink,
+  renderSearch,
   type Search,
   type SearchedTest,
 } from "../search-page.js";
-import { type TestOutcome, listLogged } from "./policy.js";
+import { listLogged, type TestOutcome } from "./policy.js";
 import type { TestResult } from "./run-tests.js";
 
 export interface FinishedSuite {

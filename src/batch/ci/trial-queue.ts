@@ -1,7 +1,7 @@
 /** Keeps track of which cluster has run which trial of a test, so that each runs once. Pure. */
 
 import { sumBy } from "es-toolkit";
-import { type Trial, estimateDuration } from "../../core/trial.js";
+import { estimateDuration, type Trial } from "../../core/trial.js";
 
 export interface TrialProgress {
   readonly done: number;

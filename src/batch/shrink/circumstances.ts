@@ -3,14 +3,14 @@
 import type { History } from "../../../checker/history/operation.js";
 import { listLeaderChanges, listLeaderships } from "../../../checker/run/leaders.js";
 import { listOutages } from "../../../checker/run/outages.js";
-import { readRunRecord, type RunRecord, mayFailOver } from "../../../checker/run/run-record.js";
+import { mayFailOver, type RunRecord, readRunRecord } from "../../../checker/run/run-record.js";
 import { listSituationsByTrial, type SituationId } from "../../../checker/run/situations.js";
+import type { ResolvedTest } from "../../core/resolved-test.js";
 import { type Action, hasLoad, type Trial } from "../../core/trial.js";
 import { createCast } from "../../plan/cast.js";
 import { measureFailover } from "../../plan/scripts.js";
 import { createNumbering } from "../../plan/written-plan.js";
 import type { RerunsInput } from "./reruns.js";
-import type { ResolvedTest } from "../../core/resolved-test.js";
 
 /** A fix may rightly refuse the requests of these situations, which then do not come about. */
 const REFUSABLE: readonly SituationId[] = ["early-read", "open-write"];

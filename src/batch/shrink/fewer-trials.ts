@@ -2,6 +2,7 @@
 
 import { sum } from "es-toolkit";
 import { subarray } from "fast-check";
+import { mayFailOver } from "../../../checker/run/run-record.js";
 import { findStatedFailover } from "../../core/database.js";
 import type { Action, Trial } from "../../core/trial.js";
 import type { PlanInput } from "../../plan/cast.js";
@@ -9,7 +10,6 @@ import { buildWalk, findStep, readWalk } from "../../plan/walk.js";
 import { changesVersion } from "../../plan/walk-operations.js";
 import type { Step, Walk } from "../../plan/walk-text.js";
 import { createNumbering } from "../../plan/written-plan.js";
-import { mayFailOver } from "../../../checker/run/run-record.js";
 
 /** The trials of one rerun. */
 export type Series = readonly Trial[];

@@ -15,17 +15,17 @@ import {
   WORKLOAD_PREFIX,
   withOptions,
 } from "../../config/options.js";
-import { resolveTest } from "../../config/resolve-test.js";
 import { findSuiteFile, readConfigFile } from "../../config/read-file.js";
+import { resolveTest } from "../../config/resolve-test.js";
 import { implyTest } from "../../config/suite.js";
 import { splitTest } from "../../config/test.js";
+import type { ResolvedTest, TestSource } from "../../core/resolved-test.js";
 import { HIDDEN, hideSecrets, isSecretName, replaceTexts } from "../../core/secrets.js";
 import { nameNodes, type TestSpec } from "../../core/test-spec.js";
-import type { MeasuredRate } from "../../directory/run-directory.js";
 import type { Trial } from "../../core/trial.js";
+import type { MeasuredRate } from "../../directory/run-directory.js";
 import { createNumbering } from "../../plan/written-plan.js";
 import { REFERENCE } from "../../reference/reference.js";
-import type { TestSource, ResolvedTest } from "../../core/resolved-test.js";
 
 export interface RegressionTest {
   /** The suite that gets the lines. */

@@ -6,15 +6,15 @@
 import { mkdirSync, rmSync } from "node:fs";
 import { describeMissed } from "../../../checker/run/situations.js";
 import { createPlan, listFaultNames } from "../../config/choose-plan.js";
+import type { Learned } from "../../core/observer.js";
+import type { ResolvedTest } from "../../core/resolved-test.js";
+import { DATA_CHECKERS } from "../../diagnosis/outline.js";
 import type { FoundViolation, RunOutcome } from "../campaign/run-outcome.js";
 import type { EndedRun } from "../evaluations.js";
-import type { Runner, RunRequest } from "../runner.js";
-import type { Learned } from "../../core/observer.js";
-import { DATA_CHECKERS } from "../../diagnosis/outline.js";
 import { followMachine } from "../machine.js";
+import type { Runner, RunRequest } from "../runner.js";
 import { Scheduler } from "../scheduler.js";
 import type { Series } from "./fewer-trials.js";
-import type { ResolvedTest } from "../../core/resolved-test.js";
 
 export interface Rerun {
   /**

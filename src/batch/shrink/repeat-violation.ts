@@ -6,37 +6,37 @@
 
 import { join } from "node:path";
 import { errorMessage, formatCount, formatDuration } from "../../../checker/base/text.js";
+import type { CheckerName } from "../../../checker/checker-names.js";
+import { judgeHistory } from "../../../checker/judge.js";
 import { type Failover, readRunRecord } from "../../../checker/run/run-record.js";
+import { createJudgeOptions } from "../../check/judge-options.js";
+import { withOptions } from "../../config/options.js";
 import type { RunObserver } from "../../core/observer.js";
+import type { ResolvedTest } from "../../core/resolved-test.js";
 import type { TestSpec } from "../../core/test-spec.js";
 import {
-  type Trial,
   estimateDuration,
   hasLoad,
   hasUpgrades,
   listFaults,
+  type Trial,
 } from "../../core/trial.js";
 import { UsageError } from "../../core/usage-error.js";
 import { writeJson } from "../../directory/create-run.js";
 import { RUN_FILES } from "../../directory/files.js";
 import { type MeasuredRate, readRate, readTrials } from "../../directory/run-directory.js";
 import { updateIndex } from "../../directory/update-index.js";
+import { USUAL_LOAD } from "../../plan/cast.js";
+import { readWalk } from "../../plan/walk.js";
 import type { JudgedHistory } from "../../run/result.js";
 import { type FoundViolation, formatFound, summarizeOutcome } from "../campaign/run-outcome.js";
 import { readRun } from "../evaluations.js";
 import { limitJobs, type Runner, withRunner } from "../runner.js";
-import { type RerunsInput, type RerunsResult, type Shortest, makeReruns } from "./reruns.js";
-import { type Rerun, createRerunLoop, isAlike, removeFolders } from "./repeat-test.js";
-import { USUAL_LOAD } from "../../plan/cast.js";
-import { createJudgeOptions } from "../../check/judge-options.js";
-import { judgeHistory } from "../../../checker/judge.js";
-import { measureSeries } from "./fewer-trials.js";
-import { readWalk } from "../../plan/walk.js";
-import { planMeasurement, stretchWalks } from "./stretch-walks.js";
 import { arrangeCircumstances } from "./circumstances.js";
-import type { ResolvedTest } from "../../core/resolved-test.js";
-import { withOptions } from "../../config/options.js";
-import type { CheckerName } from "../../../checker/checker-names.js";
+import { measureSeries } from "./fewer-trials.js";
+import { createRerunLoop, isAlike, type Rerun, removeFolders } from "./repeat-test.js";
+import { makeReruns, type RerunsInput, type RerunsResult, type Shortest } from "./reruns.js";
+import { planMeasurement, stretchWalks } from "./stretch-walks.js";
 
 export interface RepetitionOptions extends Pick<RerunsInput, "onProgress"> {
   /** The folder of the invalid run. The measured rate is saved there. */

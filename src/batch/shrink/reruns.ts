@@ -6,6 +6,8 @@
  * shows the violation.
  */
 
+import { memoize } from "../../../checker/base/memoize.js";
+import type { SituationId } from "../../../checker/run/situations.js";
 import { toValidity, type Validity } from "../../../checker/verdict.js";
 import type { Trial } from "../../core/trial.js";
 import type { MeasuredRate } from "../../directory/run-directory.js";
@@ -18,9 +20,7 @@ import {
   proposeSmaller,
   type Series,
 } from "./fewer-trials.js";
-import { type Rerun, type RerunLoop, countResults, findHit, type Tally } from "./repeat-test.js";
-import { memoize } from "../../../checker/base/memoize.js";
-import type { SituationId } from "../../../checker/run/situations.js";
+import { countResults, findHit, type Rerun, type RerunLoop, type Tally } from "./repeat-test.js";
 
 /** The chance that a defect is called fixed although its rate has not changed. */
 const RISK = 0.01;

@@ -5,7 +5,9 @@
  * regression tests therefore measure the failover again.
  */
 
+import { mayFailOver } from "../../../checker/run/run-record.js";
 import { listFaultNames } from "../../config/choose-plan.js";
+import type { ResolvedTest } from "../../core/resolved-test.js";
 import { type Action, isWait } from "../../core/trial.js";
 import { awaitWrites, createCast } from "../../plan/cast.js";
 import { measureFailover } from "../../plan/scripts.js";
@@ -13,8 +15,6 @@ import { buildWalk, readWalk } from "../../plan/walk.js";
 import { createNumbering } from "../../plan/written-plan.js";
 import { changeWalks, type Series } from "./fewer-trials.js";
 import { planRerun } from "./repeat-test.js";
-import { mayFailOver } from "../../../checker/run/run-record.js";
-import type { ResolvedTest } from "../../core/resolved-test.js";
 
 const FEW: Action = { kind: "load", load: { requests: "few" } };
 

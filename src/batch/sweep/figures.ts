@@ -7,20 +7,20 @@ import * as z from "zod";
 import { isEvidence } from "../../../checker/judge.js";
 import { quantile, sortNumbers } from "../../../checker/quantile.js";
 import { SERVED } from "../../../checker/run/latency.js";
-import { classifyOperations } from "../../../checker/run/samples.js";
-import type { Figures, KindFigures } from "../../../checker/run/performance-details.js";
 import { measurePerformance } from "../../../checker/run/performance.js";
+import type { Figures, KindFigures } from "../../../checker/run/performance-details.js";
 import { wasMachineBusy } from "../../../checker/run/performance-text.js";
 import { listTrials, type RecordedTrial } from "../../../checker/run/run-record.js";
+import { classifyOperations } from "../../../checker/run/samples.js";
+import { reachedSchema } from "../../../checker/run/situation-count.js";
 import type { TestSpec } from "../../core/test-spec.js";
 import { NO_FAULT } from "../../core/trial.js";
 import { truncate } from "../../diagnosis/format.js";
 import { ADVICE, findNextStep } from "../../diagnosis/next-step.js";
 import { findReached } from "../../diagnosis/outline.js";
+import { scoreSchema } from "../../diagnosis/result-schemas.js";
 import { scoreVerdict } from "../../diagnosis/scorecard.js";
 import type { JudgedHistory } from "../../run/result.js";
-import { scoreSchema } from "../../diagnosis/result-schemas.js";
-import { reachedSchema } from "../../../checker/run/situation-count.js";
 
 const status = z.enum(["valid", "unknown", "invalid"]);
 const latencyValue = z.object({

@@ -1,35 +1,35 @@
 /** Turns the options of a sweep into its settings and their tests. Starts nothing. */
 
-import { formatOptions, splitSettings, normalizeOptions } from "../../config/options.js";
+import { randomInt } from "node:crypto";
+import { formatOptions, normalizeOptions, splitSettings } from "../../config/options.js";
 import { configureCluster } from "../../config/resolve-test.js";
 import { quoteArgument } from "../../core/quote-argument.js";
+import type { ResolvedTest } from "../../core/resolved-test.js";
 import type { TestSpec } from "../../core/test-spec.js";
+import { UsageError } from "../../core/usage-error.js";
 import { readVersionOfKvtest } from "../../core/version.js";
-import { addRefutations, equalizeTrials } from "./same-trials.js";
-import {
-  formatSetting,
-  combineSettings,
-  SETTINGS_MAX,
-  parseValues,
-  type Setting,
-  type Databases,
-  loadDatabases,
-  readAxes,
-  resolveSetting,
-  formatArguments,
-  toOptions,
-  isAboutFaults,
-} from "./settings.js";
-import type { Described } from "./summary.js";
-import { type SweepPlan, joinOptions } from "./sweep-plan.js";
 import { integer, parseValue } from "../../option.js";
-import { REFERENCE } from "../../reference/reference.js";
 import { findMode, MODE_NAMES, MODES } from "../../reference/modes/modes.js";
+import { REFERENCE } from "../../reference/reference.js";
 import { DEFAULT_STORE_NODES } from "../../reference/settings.js";
 import { WORKLOADS } from "../../workload/presets.js";
-import type { ResolvedTest } from "../../core/resolved-test.js";
-import { randomInt } from "node:crypto";
-import { UsageError } from "../../core/usage-error.js";
+import { addRefutations, equalizeTrials } from "./same-trials.js";
+import {
+  combineSettings,
+  type Databases,
+  formatArguments,
+  formatSetting,
+  isAboutFaults,
+  loadDatabases,
+  parseValues,
+  readAxes,
+  resolveSetting,
+  SETTINGS_MAX,
+  type Setting,
+  toOptions,
+} from "./settings.js";
+import type { Described } from "./summary.js";
+import { joinOptions, type SweepPlan } from "./sweep-plan.js";
 
 /** The options of `kvtest sweep` as text, by their names in camel case. */
 export interface SweepFlags {

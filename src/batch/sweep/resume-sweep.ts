@@ -1,26 +1,26 @@
 /** Reads the plan of an interrupted sweep, whose directory may come from somebody else. */
 
 import { toKebabCase } from "../../../checker/base/text.js";
-import { HIDDEN } from "../../core/secrets.js";
-import { PLAIN_VALUE } from "../../database/configure.js";
 import { isBuiltIn } from "../../config/load.js";
 import { CLUSTER_OPTIONS, LOAD_OPTIONS, NEMESIS_OPTIONS } from "../../config/options.js";
-import {
-  type Setting,
-  SWEPT_OPTIONS,
-  loadDatabases,
-  readAxes,
-  formatArguments,
-} from "./settings.js";
-import { readPlan, SWEEP_FILES, type SweepPlan } from "./sweep-plan.js";
+import { HIDDEN } from "../../core/secrets.js";
+import { UsageError } from "../../core/usage-error.js";
+import { PLAIN_VALUE } from "../../database/configure.js";
 import { REFERENCE } from "../../reference/reference.js";
 import {
   PROBLEMS_MAX,
+  type PreparedSweep,
   resolveSettings,
   type SweepFlags,
-  type PreparedSweep,
 } from "./plan-sweep.js";
-import { UsageError } from "../../core/usage-error.js";
+import {
+  formatArguments,
+  loadDatabases,
+  readAxes,
+  type Setting,
+  SWEPT_OPTIONS,
+} from "./settings.js";
+import { readPlan, SWEEP_FILES, type SweepPlan } from "./sweep-plan.js";
 
 /** Reads the plan of an interrupted sweep, for --resume. */
 export async function readSweep(flags: SweepFlags, dir: string): Promise<PreparedSweep> {

@@ -2,12 +2,18 @@
 
 import { join } from "node:path";
 import { formatCount } from "../../../checker/base/text.js";
+import { escapeInvisible } from "../../diagnosis/format.js";
+import { writeFileAtomically, writeJson } from "../../directory/create-run.js";
+import { updateIndex, updateIndexAbove } from "../../directory/update-index.js";
+import { requireLinux } from "../../harness/requirements.js";
+import { renderSvgFile } from "../../report/chart/svg-chart.js";
+import type { EvaluationResult } from "../evaluations.js";
 import { type Runner, withRunner } from "../runner.js";
 import { countCores } from "../scheduler.js";
-import type { EvaluationResult } from "../evaluations.js";
 import { type MeasuredRun, runFigures } from "./figures.js";
+import { JOBS_MAX, type PreparedSweep, type ResolvedSetting } from "./plan-sweep.js";
 import { recommendSetting, type SweepReport } from "./recommendation.js";
-import { runTasks, type RunTasksOptions } from "./run-tasks.js";
+import { type RunTasksOptions, runTasks } from "./run-tasks.js";
 import type { Databases } from "./settings.js";
 import { type FailedRun, summarizeSweep } from "./summary.js";
 import { listSweepCharts } from "./sweep-charts.js";
@@ -15,19 +21,13 @@ import { renderSweep } from "./sweep-page.js";
 import {
   createSweep,
   type FinishedTask,
+  isMeasuring,
   readFinished,
+  remainingTasks,
   SWEEP_FILES,
   type SweepPlan,
-  remainingTasks,
   writePlan,
-  isMeasuring,
 } from "./sweep-plan.js";
-import { escapeInvisible } from "../../diagnosis/format.js";
-import { renderSvgFile } from "../../report/chart/svg-chart.js";
-import { writeFileAtomically, writeJson } from "../../directory/create-run.js";
-import { updateIndex, updateIndexAbove } from "../../directory/update-index.js";
-import { requireLinux } from "../../harness/requirements.js";
-import { JOBS_MAX, type PreparedSweep, type ResolvedSetting } from "./plan-sweep.js";
 
 /** Without `--runs`, a simulated setting runs at most this often for the sake of its median. */
 const REPEAT_MAX = 5;

@@ -11,28 +11,28 @@ import { setTimeout } from "node:timers/promises";
 import { formatList } from "../../../checker/base/text.js";
 import { READS_AGREE } from "../../../checker/run/convergence.js";
 import type { Learned, RunObserver } from "../../core/observer.js";
+import type { ResolvedTest } from "../../core/resolved-test.js";
 import { UsageError } from "../../core/usage-error.js";
 import type { EvaluationResult } from "../evaluations.js";
 import { followMachine, watchRoom } from "../machine.js";
+import { openResults } from "../results-file.js";
+import { limitJobs, type Runner, type RunRequest } from "../runner.js";
+import { Scheduler } from "../scheduler.js";
 import { runFigures } from "./figures.js";
 import { missesGoal } from "./properties.js";
 import { type Databases, resolveSetting } from "./settings.js";
 import type { SettingSummary, SweepSummary } from "./summary.js";
 import {
   type FinishedTask,
-  SWEEP_FILES,
-  type SweepPlan,
-  type SweepTask,
   findTaskSeed,
   formatTaskCommand,
   isMeasuring,
   joinOptions,
   readFinished,
+  SWEEP_FILES,
+  type SweepPlan,
+  type SweepTask,
 } from "./sweep-plan.js";
-import { openResults } from "../results-file.js";
-import { limitJobs, type Runner, type RunRequest } from "../runner.js";
-import { Scheduler } from "../scheduler.js";
-import type { ResolvedTest } from "../../core/resolved-test.js";
 
 export interface RunTasksOptions {
   readonly runner: Runner;

@@ -1,12 +1,12 @@
 /** Gives all settings of a sweep the same trials, and enough to show their differences. Pure. */
 
 import { WALK } from "../../../checker/run/run-record.js";
-import { PLAN_OPTIONS } from "../../config/options.js";
 import { createPlan } from "../../config/choose-plan.js";
+import { PLAN_OPTIONS } from "../../config/options.js";
 import { HALF_DONE_WRITES, MAJORITY_LOST } from "../../plan/scripts.js";
+import { REFERENCE } from "../../reference/reference.js";
 import { type Databases, isAboutFaults, resolveSetting, type Setting } from "./settings.js";
 import type { SweepPlan } from "./sweep-plan.js";
-import { REFERENCE } from "../../reference/reference.js";
 
 /**
  * Which trials begin within a time limit depends on the cluster and on its speed. So each setting

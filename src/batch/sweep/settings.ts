@@ -1,29 +1,29 @@
 /** Parses options with several values each and combines them into settings. Pure. */
 
 import { toKebabCase } from "../../../checker/base/text.js";
-import { isFaultSetting, FAULT_SETTINGS } from "../../config/faults.js";
+import { FAULT_SETTINGS, isFaultSetting } from "../../config/faults.js";
 import { requireDatabase } from "../../config/load.js";
 import {
+  DB_OPTION,
   formatOptions,
   NEMESIS_OPTIONS,
-  DB_OPTION,
-  TEST_OPTIONS,
   normalizeOptions,
+  TEST_OPTIONS,
   withOptions,
 } from "../../config/options.js";
 import { resolveTest } from "../../config/resolve-test.js";
 import { quoteArgument } from "../../core/quote-argument.js";
+import type { ResolvedTest, TestSource } from "../../core/resolved-test.js";
 import type { ParseResult } from "../../core/test-spec.js";
 import {
-  type Options,
-  type Given,
-  readMeta,
   formatValue,
+  type Given,
   type GivenOptions,
+  type Options,
+  readMeta,
 } from "../../option.js";
 import { REFERENCE } from "../../reference/reference.js";
 import { findStoreSetting } from "../../reference/settings.js";
-import type { TestSource, ResolvedTest } from "../../core/resolved-test.js";
 
 export interface SweepAxis {
   /** A field of a `Setting`. */

@@ -11,12 +11,12 @@ import type { TrialServices } from "../../../checker/run/performance-text.js";
 import type { Reached } from "../../../checker/run/situation-count.js";
 import { sumReached } from "../../../checker/run/situations.js";
 import type { Guarantees } from "../../core/guarantees.js";
+import { hideInOptions } from "../../core/secrets.js";
 import { truncate } from "../../diagnosis/format.js";
 import type { MeasuredRun, RunFigures } from "./figures.js";
 import { judgeProperties, needsWalks, type Property } from "./properties.js";
-import { formatSettingShort, type Setting, isAboutFaults } from "./settings.js";
+import { formatSettingShort, isAboutFaults, type Setting } from "./settings.js";
 import { isMeasuring, type SweepPlan } from "./sweep-plan.js";
-import { hideInOptions } from "../../core/secrets.js";
 
 /** The percentiles of the runs of a setting, averaged by their numbers of samples. */
 interface MeanLatency {

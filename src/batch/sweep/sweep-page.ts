@@ -12,7 +12,7 @@ import {
 } from "../../../checker/run/performance-text.js";
 import { groupSituations } from "../../../checker/run/situations.js";
 import { capitalize, formatList } from "../../diagnosis/format.js";
-import { type Content, html, type Html } from "../../report/chart/html.js";
+import { type Content, type Html, html } from "../../report/chart/html.js";
 import { renderChart } from "../../report/chart/svg-chart.js";
 import { renderVerdictIcon } from "../../report/chart/verdict-icon.js";
 import {
@@ -26,7 +26,7 @@ import type { SweepReport } from "./recommendation.js";
 import { formatArguments } from "./settings.js";
 import type { PlaceSummary, SettingSummary } from "./summary.js";
 import { listSweepCharts } from "./sweep-charts.js";
-import { type SweepPlan, formatTaskCommand } from "./sweep-plan.js";
+import { formatTaskCommand, type SweepPlan } from "./sweep-plan.js";
 import { tabulateSweep } from "./sweep-text.js";
 
 /** Two charts fit side by side on a wide page, and one on a phone. */

@@ -8,11 +8,11 @@ import { join } from "node:path";
 import * as z from "zod";
 import { errorMessage } from "../../../checker/base/text.js";
 import { readInput } from "../../core/inputs.js";
-import { REFERENCE } from "../../reference/reference.js";
-import { createDirectory, formatRunId, writeJson } from "../../directory/create-run.js";
-import { readResults } from "../results-file.js";
-import { type Setting, formatArguments } from "./settings.js";
 import { hideInOptions } from "../../core/secrets.js";
+import { createDirectory, formatRunId, writeJson } from "../../directory/create-run.js";
+import { REFERENCE } from "../../reference/reference.js";
+import { readResults } from "../results-file.js";
+import { formatArguments, type Setting } from "./settings.js";
 
 export const SWEEP_FILES = {
   plan: "plan.json",

@@ -20,8 +20,8 @@ import {
 } from "../../../checker/run/performance-text.js";
 import { formatGuarantees, formatProperty, type Property } from "./properties.js";
 import { formatSettingShort } from "./settings.js";
-import { isClosedLoop, isMeasuring } from "./sweep-plan.js";
 import type { SettingSummary, SweepSummary } from "./summary.js";
+import { isClosedLoop, isMeasuring } from "./sweep-plan.js";
 
 type Note = readonly [words: string, meaning: string];
 

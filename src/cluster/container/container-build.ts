@@ -8,13 +8,13 @@ import { createRequire } from "node:module";
 import { basename, dirname, join, relative } from "node:path";
 import { createFolder, isFolder } from "../../../nemesis/host/file-boundary.js";
 import { wrapProgram } from "../../../nemesis/host/sandbox.js";
+import { hideSecrets } from "../../core/secrets.js";
+import { ProgramError } from "../installed-program.js";
 import type { Build } from "../launch.js";
 import { explainOfflineBuild, RESOLV_CONF, runContained } from "./build-network.js";
 import { locateCache } from "./container-image.js";
 import * as root from "./container-root.js";
 import { type BuildStep, locateDockerfile, type Stage } from "./dockerfile.js";
-import { ProgramError } from "../installed-program.js";
-import { hideSecrets } from "../../core/secrets.js";
 
 /** A file, folder or link, and its place in a layer. */
 export interface Copy {

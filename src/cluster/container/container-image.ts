@@ -14,14 +14,14 @@ import { chmodSync, existsSync, lstatSync, mkdirSync, readlinkSync, renameSync }
 import { homedir } from "node:os";
 import { dirname, join, relative } from "node:path";
 import { execa } from "execa";
-import { findExecutable } from "../../../nemesis/host/run-program.js";
-import { runAtEnd } from "../../../nemesis/host/run-at-end.js";
-import { explainNoSandbox } from "../../../nemesis/host/sandbox.js";
 import { errorMessage } from "../../../checker/base/text.js";
+import { runAtEnd } from "../../../nemesis/host/run-at-end.js";
+import { findExecutable } from "../../../nemesis/host/run-program.js";
+import { explainNoSandbox } from "../../../nemesis/host/sandbox.js";
+import { hideSecrets } from "../../core/secrets.js";
 import { listProgramFolders, ProgramError } from "../installed-program.js";
 import type { Build } from "../launch.js";
 import { type ImageConfig, locateDockerfile, readTcpPorts } from "./dockerfile.js";
-import { hideSecrets } from "../../core/secrets.js";
 
 export interface ContainerImage extends ImageConfig {
   /** The name that the user gave. */

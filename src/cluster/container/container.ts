@@ -7,23 +7,23 @@
 import { existsSync, realpathSync, statSync } from "node:fs";
 import { basename, join, relative, resolve } from "node:path";
 import { execa } from "execa";
+import { errorMessage } from "../../../checker/base/text.js";
 import { createFolder } from "../../../nemesis/host/file-boundary.js";
 import { USER_ID } from "../../../nemesis/host/privileges.js";
 import { findExecutable } from "../../../nemesis/host/run-program.js";
-import { errorMessage } from "../../../checker/base/text.js";
+import { chooseImageUser, ProgramError } from "../installed-program.js";
+import type {
+  ClusterDefinition,
+  Container,
+  LaunchCommand,
+  NodeDefinition,
+  NodeSpec,
+} from "../launch.js";
+import { fillLaunchTemplate, listNodes, resolveNode } from "../node-definition.js";
 import { buildOnMachine, copyFiles, describeCopies, listCopies } from "./container-build.js";
 import { buildImage, type ContainerImage, openImage } from "./container-image.js";
 import * as root from "./container-root.js";
-import type {
-  ClusterDefinition,
-  LaunchCommand,
-  NodeSpec,
-  NodeDefinition,
-  Container,
-} from "../launch.js";
 import { type ImageConfig, locateDockerfile, readDockerfile } from "./dockerfile.js";
-import { chooseImageUser, ProgramError } from "../installed-program.js";
-import { fillLaunchTemplate, listNodes, resolveNode } from "../node-definition.js";
 
 export interface PreparedContainers<Definition> {
   /** The definition, with start commands that enter the file systems of the nodes. */

@@ -11,9 +11,9 @@ import { parse } from "yaml";
 import * as z from "zod";
 import { isObject } from "../../../checker/base/json.js";
 import { expandVariables } from "../../cluster/container/variables.js";
+import { readInput } from "../../core/inputs.js";
 import { addSecrets } from "../../core/secrets.js";
 import { NAMED_NODES_MAX } from "../../core/test-spec.js";
-import { readInput } from "../../core/inputs.js";
 
 type Variables = { readonly [name: string]: string };
 type LookUp = (name: string) => string | undefined;

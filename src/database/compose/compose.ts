@@ -17,17 +17,17 @@ import {
   readTcpPorts,
   type Stage,
 } from "../../cluster/container/dockerfile.js";
+import { expandVariables } from "../../cluster/container/variables.js";
 import type {
+  Build,
   Container,
   LaunchTemplate,
   NodeDefinition,
   NodeRole,
-  Build,
 } from "../../cluster/launch.js";
 import { escapeBraces } from "../../cluster/node-definition.js";
-import { expandVariables } from "../../cluster/container/variables.js";
-import { UsageError } from "../../core/usage-error.js";
 import { readInput } from "../../core/inputs.js";
+import { UsageError } from "../../core/usage-error.js";
 import { type ComposeFile, readComposeFile, type Service } from "./compose-file.js";
 
 type Variables = { readonly [name: string]: string };

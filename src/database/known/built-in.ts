@@ -2,8 +2,8 @@
 
 import { randomBytes } from "node:crypto";
 import type { LaunchCommand } from "../../cluster/launch.js";
-import type { DatabasePreset, DatabaseDefinition } from "../definition.js";
-import { type Options, type Values, createPreset } from "../../option.js";
+import { createPreset, type Options, type Values } from "../../option.js";
+import type { DatabaseDefinition, DatabasePreset } from "../definition.js";
 
 export type KnownDatabase<Shape extends Options = Options> = DatabasePreset<Shape> & {
   /** What kvtest has found. `test/soak/databases.soak.ts` repeats these runs. */

@@ -3,6 +3,7 @@
 import { type IncomingMessage, request as startRequest } from "node:http";
 import { json, text as readText } from "node:stream/consumers";
 import type { Json } from "../../../checker/history/event.js";
+import { setting } from "../../option.js";
 import {
   applySteps,
   type ChangeBatch,
@@ -11,9 +12,8 @@ import {
   type NamedAddress,
   type WatchOptions,
 } from "../definition.js";
-import { setting } from "../../option.js";
-import { MOSTLY_THREE, RUN_DEFAULTS, defineKnownDatabase } from "./built-in.js";
 import { parseStored } from "../written-values.js";
+import { defineKnownDatabase, MOSTLY_THREE, RUN_DEFAULTS } from "./built-in.js";
 
 const PEER_PORT = 2380;
 /**

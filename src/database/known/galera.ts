@@ -1,11 +1,11 @@
 /** Starts clusters of MariaDB with Galera, in which every node takes writes. */
 
+import { findProgram } from "../../cluster/installed-program.js";
 import type { NodeSpec } from "../../cluster/launch.js";
 import type { Address } from "../../core/endpoint.js";
-import type { DatabaseDefinition } from "../definition.js";
-import { findProgram } from "../../cluster/installed-program.js";
 import { setting } from "../../option.js";
-import { RUN_DEFAULTS, runScript, defineKnownDatabase } from "./built-in.js";
+import type { DatabaseDefinition } from "../definition.js";
+import { defineKnownDatabase, RUN_DEFAULTS, runScript } from "./built-in.js";
 import {
   FLUSH_LOG,
   formatServerOptions,

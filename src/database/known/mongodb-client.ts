@@ -12,6 +12,7 @@ import type {
   WriteConcernSettings,
 } from "mongodb";
 import { sameJson } from "../../../checker/base/json.js";
+import { isReadOnlyTxn } from "../../../checker/base/micro-op.js";
 import { errorMessage } from "../../../checker/base/text.js";
 import type { Json } from "../../../checker/history/event.js";
 import type { Address } from "../../core/endpoint.js";
@@ -24,7 +25,6 @@ import {
   runSteps,
   type WatchOptions,
 } from "../definition.js";
-import { isReadOnlyTxn } from "../../../checker/base/micro-op.js";
 
 export const DATABASE = "kvtest";
 export const COLLECTION = "kvtest_data";

@@ -4,9 +4,9 @@ import type { Document } from "mongodb";
 import type { LaunchCommand, NodeSpec } from "../../cluster/launch.js";
 import type { Address } from "../../core/endpoint.js";
 import { quoteArgument } from "../../core/quote-argument.js";
-import type { DatabaseDefinition, NamedAddress } from "../definition.js";
 import { setting } from "../../option.js";
-import { MOSTLY_THREE, RUN_DEFAULTS, runScript, defineKnownDatabase } from "./built-in.js";
+import type { DatabaseDefinition, NamedAddress } from "../definition.js";
+import { defineKnownDatabase, MOSTLY_THREE, RUN_DEFAULTS, runScript } from "./built-in.js";
 import {
   COLLECTION,
   type Concerns,

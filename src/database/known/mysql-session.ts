@@ -3,8 +3,8 @@
 import type { Connection, ResultSetHeader } from "mysql2/promise";
 import { errorMessage } from "../../../checker/base/text.js";
 import type { Address } from "../../core/endpoint.js";
-import { DefiniteError, type DefiniteErrorName } from "../definition.js";
 import { setting } from "../../option.js";
+import { DefiniteError, type DefiniteErrorName } from "../definition.js";
 import type { SqlDialect, SqlSession } from "./sql-client.js";
 
 /** MariaDB has this database after its installation. */

@@ -1,9 +1,9 @@
 /** MySQL: one server, or a fixed primary with asynchronous or semi-synchronous replicas. */
 
 import type { NodeSpec } from "../../cluster/launch.js";
-import type { DatabaseDefinition, NamedAddress } from "../definition.js";
 import { setting } from "../../option.js";
-import { RUN_DEFAULTS, runScript, defineKnownDatabase } from "./built-in.js";
+import type { DatabaseDefinition, NamedAddress } from "../definition.js";
+import { defineKnownDatabase, RUN_DEFAULTS, runScript } from "./built-in.js";
 import {
   DATABASE,
   FLUSH_LOG,

@@ -3,20 +3,20 @@
 import { randomUUID } from "node:crypto";
 import { join } from "node:path";
 import type { KV, NatsConnection, NatsError } from "nats";
-import { replaceFile } from "../../../nemesis/host/files.js";
 import { errorMessage } from "../../../checker/base/text.js";
 import type { Json } from "../../../checker/history/event.js";
+import { replaceFile } from "../../../nemesis/host/files.js";
 import type { LaunchCommand, NodeSpec } from "../../cluster/launch.js";
+import { setting } from "../../option.js";
 import {
   type DatabaseClient,
   DefiniteError,
   type LogEntry,
   type NamedAddress,
 } from "../definition.js";
-import { setting } from "../../option.js";
-import { MOSTLY_THREE, RUN_DEFAULTS, defineKnownDatabase } from "./built-in.js";
-import { ReusedConnection } from "./reused-connection.js";
 import { parseStored } from "../written-values.js";
+import { defineKnownDatabase, MOSTLY_THREE, RUN_DEFAULTS } from "./built-in.js";
+import { ReusedConnection } from "./reused-connection.js";
 
 const ROUTE_PORT = 6222;
 const BUCKET = "kvtest";

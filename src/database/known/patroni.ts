@@ -5,13 +5,13 @@
 
 import { join } from "node:path";
 import { replaceFile } from "../../../nemesis/host/files.js";
-import type { LaunchCommand, NodeSpec } from "../../cluster/launch.js";
-import type { DatabaseDefinition, NamedAddress } from "../definition.js";
 import { findProgram } from "../../cluster/installed-program.js";
+import type { LaunchCommand, NodeSpec } from "../../cluster/launch.js";
 import { setting } from "../../option.js";
-import { RUN_DEFAULTS, runScript, defineKnownDatabase } from "./built-in.js";
+import type { DatabaseDefinition, NamedAddress } from "../definition.js";
+import { defineKnownDatabase, RUN_DEFAULTS, runScript } from "./built-in.js";
+import { ISOLATION, NEWER_OPTIONS, promisesOf, SERVER_OPTIONS, vacuum } from "./postgres.js";
 import { LOGIN, openPostgresSession, POSTGRES_DIALECT } from "./postgres-session.js";
-import { ISOLATION, NEWER_OPTIONS, promisesOf, vacuum, SERVER_OPTIONS } from "./postgres.js";
 import { CREATE_TABLE, createSqlClient, removeRows } from "./sql-client.js";
 
 const API_PORT = 8008;

@@ -1,8 +1,8 @@
 /** Sessions on PostgreSQL, through the package `pg`. */
 
-import { errorMessage } from "../../../checker/base/text.js";
 import type { Duplex } from "node:stream";
 import type { Client, QueryResult } from "pg";
+import { errorMessage } from "../../../checker/base/text.js";
 import { DefiniteError, type DefiniteErrorName } from "../definition.js";
 import type { SqlDialect, SqlSession } from "./sql-client.js";
 

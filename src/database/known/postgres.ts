@@ -1,17 +1,17 @@
 /** PostgreSQL: one server, or a fixed primary with streaming replicas. */
 
+import { findProgram } from "../../cluster/installed-program.js";
 import type { NodeSpec } from "../../cluster/launch.js";
 import type { Address } from "../../core/endpoint.js";
 import { quoteArgument } from "../../core/quote-argument.js";
-import type { DatabaseDefinition, NamedAddress, Promises } from "../definition.js";
-import { findProgram } from "../../cluster/installed-program.js";
 import { setting } from "../../option.js";
+import type { DatabaseDefinition, NamedAddress, Promises } from "../definition.js";
 import {
+  defineKnownDatabase,
   MOSTLY_THREE,
   Password,
   RUN_DEFAULTS,
   runScript,
-  defineKnownDatabase,
 } from "./built-in.js";
 import { LOGIN, openPostgresSession, POSTGRES_DIALECT } from "./postgres-session.js";
 import { CREATE_TABLE, createSqlClient, removeRows, type SqlSession, TABLE } from "./sql-client.js";

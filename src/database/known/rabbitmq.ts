@@ -3,17 +3,17 @@
 import { chmodSync, existsSync } from "node:fs";
 import { join } from "node:path";
 import type { ChannelModel, ConfirmChannel } from "amqplib";
-import { replaceFile } from "../../../nemesis/host/files.js";
 import { errorMessage } from "../../../checker/base/text.js";
+import { replaceFile } from "../../../nemesis/host/files.js";
+import { findProgram } from "../../cluster/installed-program.js";
 import type { LaunchCommand, NodeSpec } from "../../cluster/launch.js";
 import { OWN_PREFIX } from "../../core/client.js";
 import type { Address } from "../../core/endpoint.js";
-import { type DatabaseClient, DefiniteError, type NamedAddress } from "../definition.js";
-import { findProgram } from "../../cluster/installed-program.js";
 import { setting } from "../../option.js";
+import { type DatabaseClient, DefiniteError, type NamedAddress } from "../definition.js";
+import { parseStored } from "../written-values.js";
 import { defineKnownDatabase } from "./built-in.js";
 import { ReusedConnection } from "./reused-connection.js";
-import { parseStored } from "../written-values.js";
 
 const API_PORT = 15_672;
 /** The ports of the port mapper and of the connections between nodes. */

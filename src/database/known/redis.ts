@@ -5,13 +5,15 @@
 
 import { existsSync } from "node:fs";
 import { join } from "node:path";
-import { replaceFile } from "../../../nemesis/host/files.js";
+import { isReadOnlyTxn, type MicroOp } from "../../../checker/base/micro-op.js";
 import { majorityOf } from "../../../checker/base/quorum.js";
 import type { Json } from "../../../checker/history/event.js";
+import { replaceFile } from "../../../nemesis/host/files.js";
 import { REAL_TIME } from "../../../nemesis/index.js";
 import { poll } from "../../../nemesis/timeout.js";
 import type { LaunchCommand, NodeSpec } from "../../cluster/launch.js";
 import type { Address } from "../../core/endpoint.js";
+import { setting } from "../../option.js";
 import {
   applySteps,
   type DatabaseClient,
@@ -20,12 +22,10 @@ import {
   type NamedAddress,
   type Promises,
 } from "../definition.js";
-import { setting } from "../../option.js";
-import { isReadOnlyTxn, type MicroOp } from "../../../checker/base/micro-op.js";
-import { MOSTLY_THREE, Password, RUN_DEFAULTS, defineKnownDatabase } from "./built-in.js";
+import { parseStored } from "../written-values.js";
+import { defineKnownDatabase, MOSTLY_THREE, Password, RUN_DEFAULTS } from "./built-in.js";
 import { loadRedisClient, RedisConnection, type RedisReply } from "./redis-connection.js";
 import { ReusedConnection } from "./reused-connection.js";
-import { parseStored } from "../written-values.js";
 
 const SENTINEL_PORT = 26_379;
 const REQUEST_TIMEOUT_MS = 1_000;

@@ -1,5 +1,6 @@
 /** Registers and transactions on SQL databases, in one table of keys and values. */
 
+import { isReadOnlyTxn } from "../../../checker/base/micro-op.js";
 import { errorMessage } from "../../../checker/base/text.js";
 import type { Json } from "../../../checker/history/event.js";
 import {
@@ -9,9 +10,8 @@ import {
   runSteps,
   type TransactionAccess,
 } from "../definition.js";
-import { isReadOnlyTxn } from "../../../checker/base/micro-op.js";
-import { ReusedConnection } from "./reused-connection.js";
 import { parseStored } from "../written-values.js";
+import { ReusedConnection } from "./reused-connection.js";
 
 interface SqlResult {
   readonly rows: readonly { readonly [column: string]: unknown }[];

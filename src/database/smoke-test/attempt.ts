@@ -5,7 +5,6 @@
 
 import type { Json } from "../../../checker/base/json.js";
 import { DefiniteError } from "../definition.js";
-import { lacksValue } from "../templates/template-client.js";
 import {
   FOLLOWER,
   isOk,
@@ -13,6 +12,7 @@ import {
   type Operation,
   type ParsedReply,
 } from "../templates/template.js";
+import { lacksValue } from "../templates/template-client.js";
 import { findValue } from "./corrections.js";
 
 /** A key, the value that it should have, and the node that gets its writes. */

@@ -7,7 +7,7 @@
 
 import { isArray } from "../../../checker/base/json.js";
 import { formatCount } from "../../../checker/base/text.js";
-import { ask, type Attempt, type Attempts, hasSucceeded, listNodes, shows } from "./attempt.js";
+import { type Attempt, type Attempts, ask, hasSucceeded, listNodes, shows } from "./attempt.js";
 import type { Mistake } from "./mistake.js";
 import { GRACE_MS, type Sender } from "./sender.js";
 import type { Results, Survey } from "./survey.js";

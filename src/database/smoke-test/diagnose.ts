@@ -10,11 +10,11 @@
  */
 
 import { isObject, type Json, sameJson } from "../../../checker/base/json.js";
-import { DefiniteError } from "../definition.js";
 import { previewValue } from "../../core/encoding.js";
+import { DefiniteError } from "../definition.js";
 import { findEndpoint } from "../reachable-cluster.js";
-import { isMismatch, lacksValue } from "../templates/template-client.js";
 import { extractValue, isOk, isSuccess, matches, NOT_FOUND } from "../templates/template.js";
+import { isMismatch, lacksValue } from "../templates/template-client.js";
 import {
   type Attempt,
   type Attempts,

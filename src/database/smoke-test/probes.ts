@@ -10,9 +10,9 @@
 import { canDumpNodes } from "../routing.js";
 import { isMismatch } from "../templates/template-client.js";
 import {
-  ask,
   type Attempt,
   type Attempts,
+  ask,
   findSilentWriters,
   hasSameReply,
   hasSucceeded,

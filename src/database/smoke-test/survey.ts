@@ -3,12 +3,14 @@
  * a definition before a run. probes.ts sends its requests, and diagnose.ts words its findings.
  */
 
-import type { NodeExit, Remark } from "../../../checker/run/run-record.js";
 import type { EdgeCaseName } from "../../../checker/edge-cases.js";
+import type { NodeExit, Remark } from "../../../checker/run/run-record.js";
 import type { WaitObserver } from "../../core/log.js";
+import { toMilliseconds } from "../../option.js";
 import { PROBE_PREFIX } from "../../run/prober.js";
 import { type DatabaseDefinition, DefiniteError, listOperations } from "../definition.js";
 import type { ReachableCluster } from "../reachable-cluster.js";
+import { ReplyForms } from "../reply-forms.js";
 import { findTemplates } from "../templates/protocols.js";
 import type { ReplyRules } from "../templates/template.js";
 import {
@@ -21,8 +23,6 @@ import {
   looksOk,
   shows,
 } from "./attempt.js";
-import { toMilliseconds } from "../../option.js";
-import { ReplyForms } from "../reply-forms.js";
 
 /** The result of each probe, by its name. `probes.ts` says what the probe sends. */
 export interface Results {

@@ -10,20 +10,20 @@
 import type { Json } from "../../../checker/base/json.js";
 import { errorMessage } from "../../../checker/base/text.js";
 import {
+  EDGE_CASES,
   type EdgeCase,
   type EdgeCaseName,
-  EDGE_CASES,
   isUnusualInteger,
 } from "../../../checker/edge-cases.js";
 import { sleep } from "../../../nemesis/timeout.js";
-import { shorten } from "../../core/exchange-text.js";
 import { formatText, previewValue } from "../../core/encoding.js";
-import { AbsentOrFailed, readValue } from "../templates/template-client.js";
+import { shorten } from "../../core/exchange-text.js";
 import { listPlaces, type Templates } from "../templates/protocols.js";
 import { isOk, isSuccess } from "../templates/template.js";
+import { AbsentOrFailed, readValue } from "../templates/template-client.js";
 import {
-  ask,
   type Attempt,
+  ask,
   type Entry,
   hasSameReply,
   hasSucceeded,

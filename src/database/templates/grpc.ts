@@ -3,31 +3,31 @@
 import { once } from "node:events";
 import { existsSync } from "node:fs";
 import { dirname, resolve } from "node:path";
-import { mapValues } from "es-toolkit";
 import type { Client, ServiceError } from "@grpc/grpc-js";
+import { mapValues } from "es-toolkit";
 import type { Field, Method, Root, Type } from "protobufjs";
 import * as z from "zod";
 import { isArray, isObject, type Json } from "../../../checker/base/json.js";
+import { parseDecimal, parseExactJson } from "../../../checker/base/numbers.js";
 import { errorMessage } from "../../../checker/base/text.js";
 import type { Exchange, Reply } from "../../core/client.js";
+import { formatText } from "../../core/encoding.js";
 import type { Parsed } from "../../core/fields.js";
 import { DefiniteError } from "../database-client.js";
-import { formatText } from "../../core/encoding.js";
 import { createTlsOptions } from "../tls.js";
 import {
   createErrorReply,
   fillJson,
   fillText,
-  type Protocol,
-  TemplateError,
   isJsonTemplate,
+  type Protocol,
+  type ReplyRules,
+  type Requests,
   replyRules,
   requestHeaders,
   requestsOf,
-  type ReplyRules,
-  type Requests,
+  TemplateError,
 } from "./template.js";
-import { parseDecimal, parseExactJson } from "../../../checker/base/numbers.js";
 
 const requestFields = {
   /** The service and the method, such as kv.Store/Get. */

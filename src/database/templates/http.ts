@@ -17,11 +17,11 @@ import {
   type Operands,
   type Operation,
   type Protocol,
+  type ReplyRules,
+  type Requests,
   replyRules,
   requestHeaders,
   requestsOf,
-  type ReplyRules,
-  type Requests,
 } from "./template.js";
 
 const requestFields = {

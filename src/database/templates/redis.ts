@@ -12,11 +12,11 @@ import {
   fillText,
   isSuccess,
   type Protocol,
+  type ReplyRules,
+  type Requests,
   replyRules,
   requestLine,
   requestsOf,
-  type ReplyRules,
-  type Requests,
 } from "./template.js";
 
 const hasWords = (text: string): boolean => {

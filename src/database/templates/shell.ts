@@ -11,20 +11,20 @@ import type { Endpoint } from "../../core/endpoint.js";
 import type { Parsed } from "../../core/fields.js";
 import { DefiniteError } from "../database-client.js";
 import {
+  type ClientFiles,
   createErrorReply,
   createTextReply,
   describeExcess,
   fillText,
-  type ClientFiles,
   type Limits,
   OPERATIONS,
   type Protocol,
-  TemplateError,
+  type ReplyRules,
+  type Requests,
   replyRules,
   requestLine,
   requestsOf,
-  type ReplyRules,
-  type Requests,
+  TemplateError,
 } from "./template.js";
 
 const requestFields = { run: requestLine };

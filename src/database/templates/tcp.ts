@@ -15,12 +15,12 @@ import {
   isJsonTemplate,
   type Limits,
   type Protocol,
-  TemplateError,
+  type ReplyRules,
+  type Requests,
   replyRules,
   requestLine,
   requestsOf,
-  type ReplyRules,
-  type Requests,
+  TemplateError,
 } from "./template.js";
 
 const requestFields = { send: requestLine };

@@ -10,15 +10,18 @@ import type { Exchange, Reply } from "../../core/client.js";
 import type { Address, Endpoint } from "../../core/endpoint.js";
 import { formatReply, shorten } from "../../core/exchange-text.js";
 import { type DatabaseClient, DefiniteError, type OperationOptions } from "../database-client.js";
-import { decodeValues, WrittenValues, markUnexpected } from "../written-values.js";
+import type { ReplyForms } from "../reply-forms.js";
+import { decodeValues, markUnexpected, WrittenValues } from "../written-values.js";
 import { fetchReply, type HttpRequest } from "./http.js";
 import type { Templates } from "./protocols.js";
 import {
   type ClientFiles,
   type Connection,
   encodeOperands,
-  findRedirect,
+  extractValue,
   FOLLOWER,
+  findRedirect,
+  followPointer,
   isAbsent,
   isOk,
   isSuccess,
@@ -28,12 +31,9 @@ import {
   type Operation,
   type ParsedReply,
   parseReply,
-  readReply,
   type ReplyRules,
-  extractValue,
-  followPointer,
+  readReply,
 } from "./template.js";
-import type { ReplyForms } from "../reply-forms.js";
 
 /** Finds the node that a redirect leads to. Returns null if it is not in the cluster. */
 export type FindEndpoint = (url: URL) => Endpoint | null;

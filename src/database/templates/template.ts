@@ -7,6 +7,7 @@
 import { mapValues } from "es-toolkit";
 import * as z from "zod";
 import { isArray, isObject, type Json, parseData, parseJson } from "../../../checker/base/json.js";
+import { isUnusualInteger } from "../../../checker/edge-cases.js";
 import type { SharedBoundary } from "../../../nemesis/host/shared-boundary.js";
 import type { Exchange, Reply } from "../../core/client.js";
 import type { Endpoint } from "../../core/endpoint.js";
@@ -14,7 +15,6 @@ import type { Output, Parsed } from "../../core/fields.js";
 import { isNestedTooDeeply, NESTING_MAX } from "../../core/nesting.js";
 import { fillTemplate } from "../database-client.js";
 import type { TlsSettings } from "../tls.js";
-import { isUnusualInteger } from "../../../checker/edge-cases.js";
 
 const httpStatus = z.int().min(100).max(599);
 const replyPattern = z.union(

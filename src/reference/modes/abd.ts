@@ -4,8 +4,8 @@
 
 import { guaranteeAll } from "../../core/guarantees.js";
 import type { AbdConfig } from "../server/protocol/wire.js";
-import { EVERYTHING } from "./promises.js";
 import type { Mode } from "./mode.js";
+import { EVERYTHING } from "./promises.js";
 
 export const ABD_MODE: Mode<AbdConfig> = {
   shared: [],

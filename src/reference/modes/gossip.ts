@@ -3,8 +3,8 @@
 import { formatDuration } from "../../../checker/base/text.js";
 import { choice, option } from "../../option.js";
 import type { GossipConfig } from "../server/protocol/wire.js";
-import { MATRIX_FAULTS, EVENTUAL, UNLESS_LOST } from "./promises.js";
-import { type Mode, type ModeInput, INTERVAL, readModeSettings } from "./mode.js";
+import { INTERVAL, type Mode, type ModeInput, readModeSettings } from "./mode.js";
+import { EVENTUAL, MATRIX_FAULTS, UNLESS_LOST } from "./promises.js";
 
 /**
  * A load that reveals lost writes. A lost write is detected only if no later write of the key

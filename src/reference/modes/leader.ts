@@ -3,18 +3,18 @@
 import { majorityOf } from "../../../checker/base/quorum.js";
 import { formatCount } from "../../../checker/base/text.js";
 import type { Guarantees } from "../../core/guarantees.js";
-import { choice, integer, option, readOptions, formatValue } from "../../option.js";
+import { choice, formatValue, integer, option, readOptions } from "../../option.js";
 import type { Failover, LeaderConfig } from "../server/protocol/wire.js";
-import { EVENTUAL, EVERYTHING, ONE_KEY } from "./promises.js";
 import {
+  MODE_OPTIONS,
   type Mode,
   type ModeInput,
   parseQuorum,
   parseReplicaQuorum,
-  MODE_OPTIONS,
   readModeSettings,
   type SettingProblem,
 } from "./mode.js";
+import { EVENTUAL, EVERYTHING, ONE_KEY } from "./promises.js";
 
 /**
  * A load that reveals lost writes. Replication is slow, so that a killed leader loses writes, and

@@ -11,14 +11,14 @@ import type { Guarantees } from "../../core/guarantees.js";
 import {
   choice,
   duration,
-  type Options,
-  orWord,
   type Given,
-  text,
+  type Options,
   option,
+  orWord,
   readOptions,
+  text,
 } from "../../option.js";
-import type { NodeName, LeaderConfig, ProtocolConfig } from "../server/protocol/wire.js";
+import type { LeaderConfig, NodeName, ProtocolConfig } from "../server/protocol/wire.js";
 import type { ModePromise } from "./promises.js";
 
 /**

@@ -3,19 +3,19 @@
  * a write for W.
  */
 
-import { formatDuration, toKebabCase, invalidValue } from "../../../checker/base/text.js";
+import { formatDuration, invalidValue, toKebabCase } from "../../../checker/base/text.js";
 import type { Guarantees } from "../../core/guarantees.js";
-import { choice, integer, ON_OFF, orWord, option, formatValue } from "../../option.js";
+import { choice, formatValue, integer, ON_OFF, option, orWord } from "../../option.js";
 import type { QuorumConfig } from "../server/protocol/wire.js";
-import { MATRIX_FAULTS, EVENTUAL, ONE_KEY, UNLESS_LOST } from "./promises.js";
 import {
+  INTERVAL,
   type Mode,
   type ModeInput,
   parseReplicaQuorums,
-  type SettingProblem,
-  INTERVAL,
   readModeSettings,
+  type SettingProblem,
 } from "./mode.js";
+import { EVENTUAL, MATRIX_FAULTS, ONE_KEY, UNLESS_LOST } from "./promises.js";
 
 /**
  * A load whose replication is slower than the coordinator's timeout, so that sloppy quorums are

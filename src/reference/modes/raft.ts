@@ -3,19 +3,19 @@
 import { formatCount, formatNumber, invalidValue } from "../../../checker/base/text.js";
 import { guaranteeAll } from "../../core/guarantees.js";
 import {
-  option,
   choice,
-  orWord,
   decimal,
-  timeRange,
   duration,
-  ON_OFF,
-  integer,
   formatValue,
+  integer,
+  ON_OFF,
+  option,
+  orWord,
+  timeRange,
 } from "../../option.js";
 import type { RaftConfig } from "../server/protocol/wire.js";
-import { EVERYTHING } from "./promises.js";
 import { type Mode, type ModeInput, readModeSettings } from "./mode.js";
+import { EVERYTHING } from "./promises.js";
 
 export const RAFT_SETTINGS = {
   reads: option("a read asks a majority who leads, or trusts a lease", choice(["index", "lease"]), {

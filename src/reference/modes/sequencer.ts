@@ -3,8 +3,8 @@
 import { guaranteeAll } from "../../core/guarantees.js";
 import { choice, option } from "../../option.js";
 import type { SequencerConfig } from "../server/protocol/wire.js";
-import { EVENTUAL, EVERYTHING } from "./promises.js";
 import { type Mode, type ModeInput, parseReplicaQuorums, readModeSettings } from "./mode.js";
+import { EVENTUAL, EVERYTHING } from "./promises.js";
 
 export const SEQUENCER_SETTINGS = {
   reads: option("whether reads wait for the order", choice(["linearizable", "eventual"]), {

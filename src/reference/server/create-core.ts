@@ -1,17 +1,17 @@
 /** Creates the core for a configuration: the state machine that implements its protocol. */
 
-import type { GossipConfig, ProtocolConfig, QuorumConfig } from "./protocol/wire.js";
 import { AbdCore } from "./protocol/abd.js";
 import { GossipCore } from "./protocol/gossip.js";
 import { lastWriteWins } from "./protocol/last-write-wins.js";
 import { LeaderCore } from "./protocol/leader.js";
 import { counterVersions, noVersions } from "./protocol/no-versions.js";
 import type { Core, Members } from "./protocol/protocol.js";
+import { SequencerCore } from "./protocol/sequencer.js";
+import { vectorClock, vectorClocks } from "./protocol/vector-clock.js";
+import type { GossipConfig, ProtocolConfig, QuorumConfig } from "./protocol/wire.js";
 import { QuorumCore } from "./quorum/core.js";
 import { ElectedLeaderCore } from "./raft/elected-leader.js";
 import { RaftCore } from "./raft/raft.js";
-import { SequencerCore } from "./protocol/sequencer.js";
-import { vectorClock, vectorClocks } from "./protocol/vector-clock.js";
 
 export function createCore(config: ProtocolConfig, given: Members): Core {
   // A core with a planted bug asserts no invariants, because the checkers must find the bug.

@@ -1,12 +1,12 @@
 /** The HTTP listener, for curl: the same requests as over TCP, one at a time. */
 
 import http from "node:http";
+import { isObject } from "../../../checker/base/json.js";
 import { now } from "./clock.js";
 import { reloadHardwareFile } from "./hardware.js";
 import type { ReplicaNode } from "./node.js";
-import { isObject } from "../../../checker/base/json.js";
-import { parseRequest } from "./request.js";
 import type { Json, ReplicaError, Reply } from "./protocol/wire.js";
+import { parseRequest } from "./request.js";
 
 const BODY_BYTES_MAX = 1024 * 1024;
 

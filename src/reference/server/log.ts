@@ -19,8 +19,8 @@
 import fs from "node:fs";
 import path from "node:path";
 import { crc32 } from "node:zlib";
-import { type Disk, SYSTEM_DISK } from "./disk.js";
 import { isCount, isObject, type JsonObject } from "../../../checker/base/json.js";
+import { type Disk, SYSTEM_DISK } from "./disk.js";
 import type { Json } from "./protocol/wire.js";
 
 /** The length and the checksum of a record: eight digits and a space each. */

@@ -16,15 +16,15 @@ import fs from "node:fs";
 import type { AddressInfo, ListenOptions, Server } from "node:net";
 import path from "node:path";
 import { pino } from "pino";
+import { createCore, logFormat } from "./create-core.js";
 import { createFaultyDisk } from "./disk.js";
 import { watchHardwareFile } from "./hardware.js";
 import { createHttpServer } from "./http.js";
-import { Log, DamagedLogError } from "./log.js";
+import { DamagedLogError, Log } from "./log.js";
 import { ReplicaNode } from "./node.js";
 import { Peers } from "./peers.js";
-import { createCore, logFormat } from "./create-core.js";
-import { createTcpServer } from "./tcp.js";
 import type { NodeConfig, ReadyLine } from "./protocol/wire.js";
+import { createTcpServer } from "./tcp.js";
 
 const EXIT = { stopped: 0, logDamaged: 65, noPort: 69, diskFailure: 74, bug: 255 } as const;
 

@@ -4,11 +4,11 @@
  */
 
 import net from "node:net";
+import { isObject } from "../../../checker/base/json.js";
 import { LineWriter, readLines } from "./lines.js";
 import type { ReplicaNode } from "./node.js";
-import { isObject } from "../../../checker/base/json.js";
-import { parseRequest } from "./request.js";
 import type { Json, NodeName, Reply } from "./protocol/wire.js";
+import { parseRequest } from "./request.js";
 
 /** The id of a reply to a line without an id. */
 const NO_ID = -1;

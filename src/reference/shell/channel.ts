@@ -10,8 +10,8 @@ import { tmpdir, userInfo } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import * as z from "zod";
-import { type Control, type ClusterStatus, requestSchema, statusSchema } from "./control.js";
 import { errorMessage } from "../../../checker/base/text.js";
+import { type ClusterStatus, type Control, requestSchema, statusSchema } from "./control.js";
 
 const replySchema = z.union([
   z.object({ ok: z.literal(true), status: statusSchema }),

@@ -1,7 +1,7 @@
 /** Scenarios that show what happens to writes during faults. */
 
-import { DISCONNECT_MS } from "./scenario-timing.js";
 import type { Scenario } from "./scenario.js";
+import { DISCONNECT_MS } from "./scenario-timing.js";
 
 export const CONFLICT: Scenario = {
   name: "conflict",

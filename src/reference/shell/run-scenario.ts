@@ -6,13 +6,13 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 import { nameNodes } from "../../core/test-spec.js";
-import { type ReferenceCluster, startReferenceCluster } from "../start-cluster.js";
 import { describeProtocol } from "../reference.js";
-import { formatStoreSetting, configureStore } from "../settings.js";
+import { configureStore, formatStoreSetting } from "../settings.js";
+import { type ReferenceCluster, startReferenceCluster } from "../start-cluster.js";
 import { parseCommand } from "./command.js";
 import { ClusterControl } from "./control.js";
-import type { ScenarioPart, ExpectedState, ScenarioStep, Scenario } from "./scenario.js";
-import { formatStoredValues, type StoredValues, ShellSession } from "./session.js";
+import type { ExpectedState, Scenario, ScenarioPart, ScenarioStep } from "./scenario.js";
+import { formatStoredValues, ShellSession, type StoredValues } from "./session.js";
 
 /** Timeout for an expected state. */
 const STATE_TIMEOUT_MS = 15_000;

@@ -1,7 +1,7 @@
 /** Formats a scenario and its results for the terminal. */
 
 import { wrapAfter } from "../../../checker/base/text.js";
-import type { ScenarioResult, PartResult, StepResult } from "./run-scenario.js";
+import type { PartResult, ScenarioResult, StepResult } from "./run-scenario.js";
 import { formatStates } from "./session.js";
 
 const WIDTH = 100;

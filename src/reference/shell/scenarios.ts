@@ -10,8 +10,8 @@ import {
   READ_REPAIR,
   SPLIT_BRAIN,
 } from "./fault-scenarios.js";
-import { BASIC_QUORUM, CONCURRENT, EVENTUAL, STRONG } from "./write-scenarios.js";
 import type { Scenario } from "./scenario.js";
+import { BASIC_QUORUM, CONCURRENT, EVENTUAL, STRONG } from "./write-scenarios.js";
 
 export const SCENARIOS: readonly Scenario[] = [
   STRONG,

@@ -4,12 +4,12 @@
  */
 
 import { setTimeout as sleep } from "node:timers/promises";
-import type { Json } from "../../../checker/index.js";
-import { type RequestResult, type Channel, ReplicaConnection } from "../connection.js";
-import type { Request } from "../server/protocol/wire.js";
-import { type ShellCommand, SHELL_COMMANDS } from "./command.js";
-import type { Control, ClusterStatus } from "./control.js";
 import { errorMessage, formatTable } from "../../../checker/base/text.js";
+import type { Json } from "../../../checker/index.js";
+import { type Channel, ReplicaConnection, type RequestResult } from "../connection.js";
+import type { Request } from "../server/protocol/wire.js";
+import { SHELL_COMMANDS, type ShellCommand } from "./command.js";
+import type { ClusterStatus, Control } from "./control.js";
 
 export interface ShellSessionOptions {
   readonly control: Control;

@@ -1,7 +1,7 @@
 /** Scenarios that show how the replication modes handle writes. */
 
-import { DISCONNECT_MS, SLOW_REPLICATION_MS } from "./scenario-timing.js";
 import type { Scenario } from "./scenario.js";
+import { DISCONNECT_MS, SLOW_REPLICATION_MS } from "./scenario-timing.js";
 
 export const STRONG: Scenario = {
   name: "strong",

@@ -6,7 +6,7 @@
 
 import type { TopLevelSpec } from "vega-lite";
 import { COLOURS_OF_LIGHT } from "../style.js";
-import { html, type Html, trusted } from "./html.js";
+import { type Html, html, trusted } from "./html.js";
 
 /** The width of the plot area in a standalone SVG file, in pixels. */
 const FILE_PX = 640;

@@ -1,7 +1,7 @@
 /** The icon of a verdict. */
 
 import type { Validity } from "../../../checker/verdict.js";
-import { html, type Html } from "./html.js";
+import { type Html, html } from "./html.js";
 
 /** Draws the icon. Each verdict has its own shape, so that readers do not depend on its colour. */
 export const renderVerdictIcon = (status: Validity): Html => {

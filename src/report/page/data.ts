@@ -1,7 +1,7 @@
 /** Reads the data that the report embedded into the page. */
 
-import type { Payload } from "../payload.js";
 import { type OperationColumns, unpackOperations } from "../packed.js";
+import type { Payload } from "../payload.js";
 
 export interface PageData {
   readonly payload: Payload;

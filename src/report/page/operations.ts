@@ -4,12 +4,12 @@
  * which is the index of its invocation or completion in the history.
  */
 
+import { countBelow } from "../../../checker/base/lists.js";
+import type { LatencyColumns } from "../../../checker/run/latency.js";
 import { escapeInvisible } from "../../diagnosis/format.js";
 import { NO_COMPLETION, type OperationColumns } from "../packed.js";
 import type { Payload } from "../payload.js";
-import type { LatencyColumns } from "../../../checker/run/latency.js";
 import type { View } from "./view.js";
-import { countBelow } from "../../../checker/base/lists.js";
 
 /** The age of a stale read that the times of its history do not show. It is below a nanosecond. */
 export const UNKNOWN_AGE_MS = 2 ** -24;

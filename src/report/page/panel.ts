@@ -2,8 +2,9 @@
 
 import { UNMEASURED } from "../../../checker/run/latency.js";
 import { OPERATION_KINDS } from "../../../checker/run/performance-details.js";
-import { type Content, EMPTY_HTML, html, type Html } from "../chart/html.js";
+import { markKey } from "../../../checker/sentence.js";
 import { capitalize, formatDuration, formatTime, truncate } from "../../diagnosis/format.js";
+import { type Content, EMPTY_HTML, type Html, html } from "../chart/html.js";
 import type { Payload } from "../payload.js";
 import {
   countText,
@@ -15,8 +16,7 @@ import {
   renderWhy,
 } from "../sections.js";
 import { createFilter, FAILED, OK, type Operations, UNKNOWN_AGE_MS } from "./operations.js";
-import { type Tab, TABS, type View } from "./view.js";
-import { markKey } from "../../../checker/sentence.js";
+import { TABS, type Tab, type View } from "./view.js";
 
 export interface PanelData {
   readonly payload: Payload;

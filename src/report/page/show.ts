@@ -4,8 +4,9 @@
  * the view into the address of the page.
  */
 
-import { html, type Html } from "../chart/html.js";
-import { formatDuration, formatTime, escapeInvisible } from "../../diagnosis/format.js";
+import { markKey } from "../../../checker/sentence.js";
+import { escapeInvisible, formatDuration, formatTime } from "../../diagnosis/format.js";
+import { type Html, html } from "../chart/html.js";
 import { describeExample, renderExample, renderVerdict } from "../sections.js";
 import type { PageData } from "./data.js";
 import { type Operations, readOperations, UNKNOWN_AGE_MS } from "./operations.js";
@@ -16,13 +17,12 @@ import { type Hit, Timeline } from "./timeline.js";
 import {
   type Bounds,
   clampRange,
-  readAddress,
   type RowKind,
+  readAddress,
   TABS,
   type View,
   writeAddress,
 } from "./view.js";
-import { markKey } from "../../../checker/sentence.js";
 
 const KEYS = [
   ["← →", "pan, or go to the next operation of the same row"],

@@ -10,18 +10,18 @@
  * in a bin decides its colour.
  */
 
+import { markKey } from "../../../checker/sentence.js";
 import {
+  escapeInvisible,
   formatDuration,
   formatNumber,
   formatTime,
-  escapeInvisible,
 } from "../../diagnosis/format.js";
 import type { FaultOnPage, Payload } from "../payload.js";
 import { NODE_STATES } from "../plot-legend.js";
 import { writeNames } from "./names.js";
 import { createFilter, FAILED, type Operations, UNKNOWN_AGE_MS } from "./operations.js";
 import type { View } from "./view.js";
-import { markKey } from "../../../checker/sentence.js";
 
 const COLOURS = [
   "bg",

@@ -1,6 +1,5 @@
 /** Tests which features of kvtest work on this machine, by using them. Cleans up afterwards. */
 
-import type { KnownDatabase } from "../../database/known/built-in.js";
 import {
   closeSync,
   existsSync,
@@ -17,23 +16,24 @@ import { createServer, type Server } from "node:net";
 import { availableParallelism, freemem, tmpdir, totalmem } from "node:os";
 import { join } from "node:path";
 import { errorMessage, formatList } from "../../../checker/base/text.js";
-import { explainNoPowerFailure } from "../../cluster/fault-support.js";
 import { explainNoDataDisk } from "../../../nemesis/host/data-disk.js";
 import { findFaketime } from "../../../nemesis/host/faketime.js";
+import { createFaultyDisk, explainNoDiskFaults } from "../../../nemesis/host/faulty-disk.js";
 import { describeEnd, findExecutable, runWithin } from "../../../nemesis/host/run-program.js";
 import { explainNoSandbox, startProgram } from "../../../nemesis/host/sandbox.js";
-import { createFaultyDisk, explainNoDiskFaults } from "../../../nemesis/host/faulty-disk.js";
 import { poll } from "../../../nemesis/timeout.js";
-import { describeFix, installFromNpm, installHere } from "../../cluster/packages.js";
-import { findObstacle, type Obstacle } from "../../cluster/private-network.js";
-import { DATABASES } from "../../database/known/catalogue.js";
 import { explainOfflineBuild } from "../../cluster/container/build-network.js";
 import { CONTAINER_ENGINES } from "../../cluster/container/container-image.js";
+import { explainNoPowerFailure } from "../../cluster/fault-support.js";
 import {
   findMissingPackages,
   findMissingPrograms,
   findProgram,
 } from "../../cluster/installed-program.js";
+import { describeFix, installFromNpm, installHere } from "../../cluster/packages.js";
+import { findObstacle, type Obstacle } from "../../cluster/private-network.js";
+import type { KnownDatabase } from "../../database/known/built-in.js";
+import { DATABASES } from "../../database/known/catalogue.js";
 
 export interface EnvironmentCheck {
   readonly name: string;

@@ -1,10 +1,10 @@
 /** Describes the databases that `--db` accepts. */
 
+import { readVersion } from "../../cluster/installed-program.js";
 import { listMissing } from "../../cluster/packages.js";
 import { listWorkloads } from "../../config/resolve-test.js";
-import type { KnownDatabase } from "../../database/known/built-in.js";
 import { type DatabaseDefinition, listOperations } from "../../database/definition.js";
-import { readVersion } from "../../cluster/installed-program.js";
+import type { KnownDatabase } from "../../database/known/built-in.js";
 import { readMeta } from "../../option.js";
 import { WORKLOADS } from "../../workload/presets.js";
 

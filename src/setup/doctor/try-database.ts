@@ -4,24 +4,24 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { NO_UNDO_JOURNAL } from "../../../nemesis/host/undo-journal.js";
+import { NodeStartError } from "../../cluster/node.js";
+import { OWN_PREFIX } from "../../core/client.js";
+import type { WaitObserver } from "../../core/log.js";
+import { completeObserver } from "../../core/observer.js";
+import type { ResolvedTest } from "../../core/resolved-test.js";
+import { NO_NEEDS } from "../../core/trial.js";
+import { UsageError } from "../../core/usage-error.js";
+import type { DefinedDatabase } from "../../database/create-database.js";
+import type { DatabaseDefinition } from "../../database/definition.js";
+import type { ReachableCluster } from "../../database/reachable-cluster.js";
 import {
   inspectCluster,
   type SmokeTestResult,
 } from "../../database/smoke-test/check-definition.js";
-import type { ReachableCluster } from "../../database/reachable-cluster.js";
 import { listWarnings } from "../../database/smoke-test/diagnose.js";
 import { DefinitionError } from "../../database/smoke-test/mistake.js";
 import type { Survey } from "../../database/smoke-test/survey.js";
-import { NodeStartError } from "../../cluster/node.js";
-import { OWN_PREFIX } from "../../core/client.js";
-import { NO_NEEDS } from "../../core/trial.js";
-import type { WaitObserver } from "../../core/log.js";
-import { completeObserver } from "../../core/observer.js";
-import { UsageError } from "../../core/usage-error.js";
-import type { DefinedDatabase } from "../../database/create-database.js";
-import type { DatabaseDefinition } from "../../database/definition.js";
 import { hideSecretsInLogs } from "../../directory/node-logs.js";
-import type { ResolvedTest } from "../../core/resolved-test.js";
 
 export interface TriedCluster {
   readonly cluster: ReachableCluster;

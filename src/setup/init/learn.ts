@@ -4,13 +4,13 @@
  */
 
 import { isObject, type Json, sameJson } from "../../../checker/base/json.js";
+import { UsageError } from "../../core/usage-error.js";
+import type { DatabaseDefinition } from "../../database/definition.js";
 import { describeSuccess } from "../../database/smoke-test/corrections.js";
 import { listWarnings } from "../../database/smoke-test/diagnose.js";
 import { DefinitionError, type Mistake } from "../../database/smoke-test/mistake.js";
 import type { Survey } from "../../database/smoke-test/survey.js";
-import type { DatabaseDefinition } from "../../database/definition.js";
 import type { TemplateFields } from "../../database/templates/protocols.js";
-import { UsageError } from "../../core/usage-error.js";
 import type { TriedCluster } from "../doctor/try-database.js";
 import {
   chooseNodes,

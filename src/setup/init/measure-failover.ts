@@ -3,12 +3,12 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { requireResolved } from "../../config/resolve-test.js";
-import { runTest } from "../../harness/run-test.js";
-import type { Learned, RunObserver } from "../../core/observer.js";
-import { MEASUREMENT } from "../../plan/scripts.js";
-import type { TestSource } from "../../core/resolved-test.js";
 import { withOptions } from "../../config/options.js";
+import { requireResolved } from "../../config/resolve-test.js";
+import type { Learned, RunObserver } from "../../core/observer.js";
+import type { TestSource } from "../../core/resolved-test.js";
+import { runTest } from "../../harness/run-test.js";
+import { MEASUREMENT } from "../../plan/scripts.js";
 
 /** The failover time is rounded up to a multiple of this, because elections vary in length. */
 const PRECISION_MS = 100;

@@ -1,11 +1,11 @@
 /** What the later clusters of a suite take over from the earlier ones, and when there are any. */
 
 import { expect, test } from "vitest";
-import { type Sharing, shareTrials } from "../../../src/batch/ci/share-trials.js";
-import type { RunControls } from "../../../src/harness/run-controls.js";
-import type { Trial } from "../../../src/core/trial.js";
-import type { FinishedRun } from "../../../src/run/result.js";
 import { SITUATION_IDS } from "../../../checker/run/situations.js";
+import { type Sharing, shareTrials } from "../../../src/batch/ci/share-trials.js";
+import type { Trial } from "../../../src/core/trial.js";
+import type { RunControls } from "../../../src/harness/run-controls.js";
+import type { FinishedRun } from "../../../src/run/result.js";
 import { describeSharing, NO_LEADER } from "./sharing.js";
 
 const MEASUREMENT: Trial = { name: "m", actions: [], measuresFailover: true };

@@ -1,13 +1,13 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { shortenLists } from "../../wording.js";
 import { loadSuite, type Suite } from "../../../src/config/suite.js";
-import type { DefinedDatabase } from "../../../src/database/create-database.js";
 import { UsageError } from "../../../src/core/usage-error.js";
+import type { DefinedDatabase } from "../../../src/database/create-database.js";
 import { DATABASES } from "../../../src/database/known/catalogue.js";
 import { formatBuiltInSuite } from "../../../src/setup/init/files.js";
 import { freshDir } from "../../cli/kvtest.js";
+import { shortenLists } from "../../wording.js";
 
 async function load(name: string, text: string) {
   const dir = freshDir();
@@ -50,7 +50,7 @@ test("a suite in YAML is parsed, and its tests override the common flags", async
       unknown: "retry",
       retries: 2,
       isSeeded: false,
-      planned: {
+      resolved: {
         test: {
           database: { name: "reference" },
           seed: 100,
@@ -65,7 +65,7 @@ test("a suite in YAML is parsed, and its tests override the common flags", async
       name: "partition",
       expected: "invalid",
       isSeeded: true,
-      planned: {
+      resolved: {
         test: {
           seed: 7,
           nemesis: { faults: ["partition", "kill"] },
@@ -172,7 +172,7 @@ tests:
   `);
   const suite = await load("kvtest.config.yml", `${OWN}\ntests: [{ name: four }]\n`);
   expect(suite.tests[0]).toMatchObject({
-    planned: { test: { nodes: ["n1", "n2", "n3"], database: { name: "notes" } } },
+    resolved: { test: { nodes: ["n1", "n2", "n3"], database: { name: "notes" } } },
   });
 });
 
@@ -189,7 +189,7 @@ export default defineConfig({ database, tests: [{ name: "typed" as string, expec
   const suite = await load("kvtest.config.ts", text);
   expect(suite.tests[0]).toMatchObject({
     name: "typed",
-    planned: { test: { database: { name: "in code" } } },
+    resolved: { test: { database: { name: "in code" } } },
   });
   expect(suite.tests[0]?.line).toBeNull();
   expect(chosenOf(suite).definition.client).toBeTypeOf("function");

@@ -1,5 +1,4 @@
 import { describe, expect, test } from "vitest";
-import type { SuiteTest } from "../../../src/config/suite.js";
 import { formatAnnotations, formatSummary } from "../../../src/batch/ci/github.js";
 import { formatJunit } from "../../../src/batch/ci/junit.js";
 import {
@@ -11,6 +10,7 @@ import {
   shouldRetry,
 } from "../../../src/batch/ci/policy.js";
 import type { TestResult } from "../../../src/batch/ci/run-tests.js";
+import type { SuiteTest } from "../../../src/config/suite.js";
 
 type Policy = Pick<SuiteTest, "expected" | "unknown" | "retries">;
 const ordinary: Policy = { expected: "valid", unknown: "fail", retries: 2 };

@@ -1,9 +1,9 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { TrialQueue } from "../../../src/batch/ci/trial-queue.js";
+import { describeTrials } from "../../../src/cli/progress-text.js";
 import type { Trial } from "../../../src/core/trial.js";
 import { wait } from "../../../src/plan/cast.js";
-import { describeTrials } from "../../../src/cli/progress-text.js";
 
 const plan = (...names: readonly string[]): readonly Trial[] =>
   names.map((name) => ({ name, actions: [] }));

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { uniformIndex, draw, deriveSeed, zipf } from "../../../checker/base/random.js";
+import { deriveSeed, draw, uniformIndex, zipf } from "../../../checker/base/random.js";
 
 const N = 100_000;
 /** 99.99 % quantile of chi-square with 99 degrees of freedom is about 161. */

@@ -4,8 +4,8 @@
 
 import type { Json } from "../../../checker/history/event.js";
 import type { History, Operation } from "../../../checker/history/operation.js";
-import { history, type Line } from "../staleness/histories.js";
 import type { Draw } from "../../drawn.js";
+import { history, type Line } from "../staleness/histories.js";
 
 /**
  * One string per process: "wx1 rx1 ry_ cx1,2 wx3?" writes 1 to x, reads 1, reads the initial value

@@ -1,12 +1,12 @@
 import { expect, test } from "vitest";
+import { checkLinearizable } from "../../../checker/check-linearizable.js";
 import { checkSequential } from "../../../checker/consistency/sequential.js";
 import { withInitial } from "../../../checker/history/initial.js";
 import type { History } from "../../../checker/history/operation.js";
-import { checkLinearizable } from "../../../checker/check-linearizable.js";
-import { history, r, randomHistory, w } from "../staleness/histories.js";
-import { bruteSequential, programs, randomPrograms, type Shape, textOf } from "./programs.js";
 import { drawn, forAll, oneOf } from "../../drawn.js";
 import { rounds } from "../../rounds.js";
+import { history, r, randomHistory, w } from "../staleness/histories.js";
+import { bruteSequential, programs, randomPrograms, type Shape, textOf } from "./programs.js";
 
 const valid = (...texts: readonly string[]): string => checkSequential(programs(...texts)).status;
 

@@ -1,17 +1,17 @@
 import { expect, test } from "vitest";
+import { buildSessionAndReadEdges, computeCausalOrder } from "../../../checker/consistency/past.js";
+import { checkSession } from "../../../checker/consistency/session.js";
 import {
   SESSION_GUARANTEES,
   type SessionGuarantee,
 } from "../../../checker/consistency/session-details.js";
-import { computeCausalOrder, buildSessionAndReadEdges } from "../../../checker/consistency/past.js";
-import { checkSession } from "../../../checker/consistency/session.js";
-import { groupBySession, collectSessionWrites } from "../../../checker/consistency/sessions.js";
+import { collectSessionWrites, groupBySession } from "../../../checker/consistency/sessions.js";
 import { checkView } from "../../../checker/consistency/view.js";
 import { saturateView } from "../../../checker/consistency/views.js";
-import { cas, history, type Line, r, w } from "../staleness/histories.js";
-import { BRUTE } from "./brute.js";
 import { between, type Draw, drawn, forAll, oneOf } from "../../drawn.js";
 import { rounds } from "../../rounds.js";
+import { cas, history, type Line, r, w } from "../staleness/histories.js";
+import { BRUTE } from "./brute.js";
 
 /**
  * One string per session: "wx1 rx1 ry_" writes 1 to x, reads 1 of x, reads the initial value of y.

@@ -1,8 +1,8 @@
 /** Anomalies drawn for a terminal. */
 
 import { expect, test } from "vitest";
-import type { ExplainedAnomaly } from "../../../checker/isolation/details.js";
 import { drawAnomalyText } from "../../../checker/counterexample/anomaly-text.js";
+import type { ExplainedAnomaly } from "../../../checker/isolation/details.js";
 import { lists, registers, summary } from "../isolation/txns.js";
 
 const staleRead = lists(`

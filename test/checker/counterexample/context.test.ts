@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
+import { checkLinearizable } from "../../../checker/check-linearizable.js";
 import type { Json, OpEvent } from "../../../checker/history/event.js";
 import { pairEvents } from "../../../checker/history/pair.js";
-import { checkLinearizable } from "../../../checker/check-linearizable.js";
 import type { ModelName } from "../../../checker/model/models.js";
 
 type Call = readonly [f: string, value?: Json, result?: Json];

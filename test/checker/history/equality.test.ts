@@ -3,14 +3,14 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import {
-  checkHistory,
   type CheckOptions,
+  checkHistory,
   type HistoryEvent,
   pairEvents,
 } from "../../../checker/index.js";
-import { toHistory } from "../../../src/library/matchers.js";
 import { parseReply } from "../../../src/database/templates/template.js";
 import { diagnose } from "../../../src/diagnosis/violations.js";
+import { toHistory } from "../../../src/library/matchers.js";
 import { events, inTurn } from "./in-turn.js";
 
 type Given = Parameters<typeof checkHistory>[0];

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
 import type { Json } from "../../../checker/history/event.js";
-import { HistoryReader, readHistory, type ReadResult } from "../../../checker/history/reader.js";
+import { HistoryReader, type ReadResult, readHistory } from "../../../checker/history/reader.js";
 import { Scanner } from "../../../checker/history/scanner.js";
 import { suggestModel } from "../../../checker/history/suggest-model.js";
 import { Values } from "../../../checker/history/values.js";

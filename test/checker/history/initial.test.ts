@@ -1,13 +1,13 @@
 import { describe, expect, test } from "vitest";
-import { checkHistory, type CheckOptions } from "../../../checker/check-history.js";
+import { type CheckOptions, checkHistory } from "../../../checker/check-history.js";
 import { checkLinearizable } from "../../../checker/check-linearizable.js";
 import type { Json } from "../../../checker/history/event.js";
 import { type Initial, observedInitial, withInitial } from "../../../checker/history/initial.js";
-import { historyOfPicture } from "./picture.js";
 import { readHistory } from "../../../checker/history/reader.js";
 import { checkStaleness } from "../../../checker/staleness/staleness.js";
 import { checkWorkload } from "../../../checker/workload/workload.js";
 import { events, inTurn } from "./in-turn.js";
+import { historyOfPicture } from "./picture.js";
 
 /** The initial value of x is 5, that of y is null. */
 const history = historyOfPicture(`

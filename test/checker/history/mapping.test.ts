@@ -1,12 +1,12 @@
 /** Files of other tools are read exactly, or through a function of the user. */
 
 import { describe, expect, test } from "vitest";
-import { checkHistory, type CheckOptions, HistoryError } from "../../../checker/check-history.js";
+import { type CheckOptions, checkHistory, HistoryError } from "../../../checker/check-history.js";
 import { writeHistory } from "../../../checker/history/convert.js";
 import type { RecordFunction } from "../../../checker/history/record-map.js";
-import { inTurn } from "./in-turn.js";
-import { drawsOf } from "../linearizability/random.js";
 import { expectStatus } from "../../wording.js";
+import { drawsOf } from "../linearizability/random.js";
+import { inTurn } from "./in-turn.js";
 
 /** The status, with the reason if it is unknown; or why the text is refused. */
 function verdictOf(text: string, options: CheckOptions | RecordFunction = {}): string {

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import {
+  completionTypeOf,
   ERRORS,
   type ErrorName,
-  completionTypeOf,
   isMismatchError,
   isRefusal,
 } from "../../../checker/history/outcome.js";

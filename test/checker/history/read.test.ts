@@ -1,6 +1,6 @@
-import { copyOperation } from "../../../checker/history/operation.js";
 import { describe, expect, test } from "vitest";
-import { HistoryReader, readHistory, type ReadResult } from "../../../checker/history/reader.js";
+import { copyOperation } from "../../../checker/history/operation.js";
+import { HistoryReader, type ReadResult, readHistory } from "../../../checker/history/reader.js";
 import { drawsOf } from "../linearizability/random.js";
 
 const line = (event: object): string => `${JSON.stringify(event)}\n`;

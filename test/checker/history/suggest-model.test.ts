@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
 import type { Json, OpEvent } from "../../../checker/history/event.js";
 import { pairEvents } from "../../../checker/history/pair.js";
+import { suggestModel } from "../../../checker/history/suggest-model.js";
 import { INCONSISTENT } from "../../../checker/model/model.js";
 import { createModel, MODEL_NAMES } from "../../../checker/model/models.js";
-import { suggestModel } from "../../../checker/history/suggest-model.js";
 
 const history = (ops: readonly (readonly [f: string, value: Json, result: Json])[]) =>
   pairEvents(

@@ -8,16 +8,16 @@
  * checker.
  */
 
-import type { Level } from "../../../checker/isolation/levels.js";
 import {
   FAIL,
   INFO,
   NEVER,
   NOT_INVOKED,
   OK,
-  txnValue,
   type TxnHistory,
+  txnValue,
 } from "../../../checker/history/transaction-columns.js";
+import type { Level } from "../../../checker/isolation/levels.js";
 
 /** A read of values that other transactions wrote. */
 interface Read {

@@ -5,9 +5,9 @@ import { expect } from "vitest";
 import { checkIsolation } from "../../../checker/check-isolation.js";
 import type { TransactionWorkload } from "../../../checker/history/transaction-columns.js";
 import { LEVELS } from "../../../checker/isolation/levels.js";
+import { forAll } from "../../drawn.js";
 import { holdsByAxioms } from "./axioms.js";
 import { fromEvents, type TxnEvent } from "./txns.js";
-import { forAll } from "../../drawn.js";
 
 /** The number of histories that satisfy and that violate each level. */
 interface Counts {

@@ -9,7 +9,7 @@ import { expect, test } from "vitest";
 import type { TxnHistory } from "../../../checker/history/transaction-columns.js";
 import type { ExplainedAnomaly } from "../../../checker/isolation/details.js";
 import { levelProblems } from "../../../checker/isolation/levels.js";
-import { readRows, type Row } from "./elle-corpus.js";
+import { type Row, readRows } from "./elle-corpus.js";
 import { check, readEvents } from "./txns.js";
 
 const FILES = ["edge", "generated", "false-alarms", "elle-tests", "recorded"];

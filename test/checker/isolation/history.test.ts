@@ -10,16 +10,16 @@ import type { Operation } from "../../../checker/history/operation.js";
 import { pairEvents } from "../../../checker/history/pair.js";
 import { HistoryReader, readHistory } from "../../../checker/history/reader.js";
 import {
+  type TransactionWorkload,
   type TxnHistory,
   TYPE_NAMES,
   txnValue,
-  type TransactionWorkload,
 } from "../../../checker/history/transaction-columns.js";
 import { fromOperations } from "../../../checker/history/transactions.js";
 import { rounds } from "../../rounds.js";
-import { Draws } from "./random.js";
 import { drawsOf } from "../linearizability/random.js";
-import { fromEvents, type TxnEvent, events, history } from "./txns.js";
+import { Draws } from "./random.js";
+import { events, fromEvents, history, type TxnEvent } from "./txns.js";
 
 const bytes = (text: string): Uint8Array => new TextEncoder().encode(text);
 const transactionsIn = (

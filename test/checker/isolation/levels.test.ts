@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
+import { rounds } from "../../rounds.js";
 import { compareWithAxioms } from "./decisions.js";
 import { smallEvents, wideEvents } from "./random-history.js";
-import { rounds } from "../../rounds.js";
 
 for (const workload of ["list-append", "rw-register"] as const) {
   test(`${workload}: verdicts match the axioms of every level`, () => {

@@ -7,10 +7,10 @@ import { expect, test } from "vitest";
 import type { TxnHistory } from "../../../checker/history/transaction-columns.js";
 import { decide, decideAll } from "../../../checker/isolation/decide.js";
 import { implies, LEVELS } from "../../../checker/isolation/levels.js";
-import { separateWrites } from "../../../checker/isolation/repeats.js";
 import { observe } from "../../../checker/isolation/observed.js";
-import { Draws } from "./random.js";
+import { separateWrites } from "../../../checker/isolation/repeats.js";
 import { drawsOf } from "../linearizability/random.js";
+import { Draws } from "./random.js";
 import { check, registers, untimedHistory } from "./txns.js";
 
 /**

@@ -1,12 +1,12 @@
 import { expect, test } from "vitest";
 import { checkHistory } from "../../../checker/check-history.js";
-import type { Json } from "../../../checker/history/event.js";
 import { checkIsolation } from "../../../checker/check-isolation.js";
+import type { Json } from "../../../checker/history/event.js";
+import { drawn, forAll } from "../../drawn.js";
 import { rounds } from "../../rounds.js";
 import { note, toHistory } from "../run/complete-run.js";
 import { Draws } from "./random.js";
-import { fromEvents, type TxnEvent, lists } from "./txns.js";
-import { drawn, forAll } from "../../drawn.js";
+import { fromEvents, lists, type TxnEvent } from "./txns.js";
 
 test("an acknowledged append that is missing in the last read is counted, even if the expectation allows it", () => {
   const { status, because, details } = lists(

@@ -6,12 +6,12 @@ import { drawAnomalyText } from "../../../checker/counterexample/anomaly-text.js
 import type { Json } from "../../../checker/history/event.js";
 import { transactionsOf } from "../../../checker/history/transactions.js";
 import { LEVELS } from "../../../checker/isolation/levels.js";
+import { drawn, forAll, type Shorten } from "../../drawn.js";
 import { rounds } from "../../rounds.js";
 import { events, inTurn } from "../history/in-turn.js";
 import { holdsByAxioms } from "./axioms.js";
 import { Draws } from "./random.js";
 import { check, fromEvents, type TxnEvent } from "./txns.js";
-import { drawn, forAll, type Shorten } from "../../drawn.js";
 
 const judge = (text: string, level = "strict-serializable") =>
   check(transactionsOf(checkHistory(text).history)!, { consistency: [level] });

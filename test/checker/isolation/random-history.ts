@@ -1,10 +1,10 @@
 /** Small random histories that satisfy many levels and violate many others. */
 
-import type { TxnEvent } from "./txns.js";
 import type { Json } from "../../../checker/history/event.js";
 import type { TransactionWorkload } from "../../../checker/history/transaction-columns.js";
-import { Draws } from "./random.js";
 import { drawn, type Shorten } from "../../drawn.js";
+import { Draws } from "./random.js";
+import type { TxnEvent } from "./txns.js";
 
 type Mop = readonly [f: string, key: string, value: Json];
 

@@ -4,11 +4,11 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Json } from "../../../checker/history/event.js";
 import { LEVELS } from "../../../checker/isolation/levels.js";
+import { drawn, forAll, oneOf } from "../../drawn.js";
 import { rounds } from "../../rounds.js";
 import { holdsByAxioms } from "./axioms.js";
 import { smallEvents } from "./random-history.js";
 import { check, fromEvents, lists, type TxnEvent } from "./txns.js";
-import { drawn, forAll, oneOf } from "../../drawn.js";
 
 test.each([
   ["[1]", "valid"],

@@ -1,13 +1,13 @@
 /** Hand-written histories, one event per line: "process type micro-operations". */
 
 import { checkIsolation, type IsolationOptions } from "../../../checker/check-isolation.js";
-import { fromOperations } from "../../../checker/history/transactions.js";
-import { readHistory, type ReadResult } from "../../../checker/history/reader.js";
-import type {
-  TxnHistory,
-  TransactionWorkload,
-} from "../../../checker/history/transaction-columns.js";
 import type { Json } from "../../../checker/history/event.js";
+import { type ReadResult, readHistory } from "../../../checker/history/reader.js";
+import type {
+  TransactionWorkload,
+  TxnHistory,
+} from "../../../checker/history/transaction-columns.js";
+import { fromOperations } from "../../../checker/history/transactions.js";
 
 /** An event as in a file. */
 export interface TxnEvent {

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
+import { draw } from "../../../checker/base/random.js";
+import { checkLinearizable } from "../../../checker/check-linearizable.js";
 import type { OpEvent } from "../../../checker/history/event.js";
 import type { History } from "../../../checker/history/operation.js";
 import { pairEvents } from "../../../checker/history/pair.js";
-import { checkLinearizable } from "../../../checker/check-linearizable.js";
-import { draw } from "../../../checker/base/random.js";
 
 /**
  * Concurrent appends to a few strings, and one read of each. Only a search can decide such a

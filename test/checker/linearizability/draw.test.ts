@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
-import { historyOfPicture } from "../history/picture.js";
 import { checkLinearizable } from "../../../checker/check-linearizable.js";
 import { shownOperation } from "../../../checker/counterexample/counterexample.js";
 import { drawCounterexample } from "../../../checker/counterexample/picture.js";
-import { drawsOf, operationsOf, randomEvents } from "./random.js";
 import { rounds } from "../../rounds.js";
+import { historyOfPicture } from "../history/picture.js";
+import { drawsOf, operationsOf, randomEvents } from "./random.js";
 
 const render = (picture: string, columns?: number): string => {
   const [found] = checkLinearizable(historyOfPicture(picture)).details.counterexamples;

@@ -1,11 +1,11 @@
 /** A violation costs about as much as a pass. Work is counted in calls of the model. */
 
 import { expect, test } from "vitest";
+import { minimize } from "../../../checker/base/minimize.js";
 import { checkLinearizable } from "../../../checker/check-linearizable.js";
 import { strongestConsistency } from "../../../checker/consistency/strongest.js";
 import type { History, Operation } from "../../../checker/history/operation.js";
 import { pairEvents } from "../../../checker/history/pair.js";
-import { minimize } from "../../../checker/base/minimize.js";
 import { INCONSISTENT } from "../../../checker/model/model.js";
 import { defineModel } from "../../../checker/model/user.js";
 import { oneIn } from "../../long-tests.js";

@@ -1,11 +1,11 @@
 import { describe, expect, test } from "vitest";
-import { pairEvents } from "../../../checker/history/pair.js";
 import { checkLinearizable } from "../../../checker/check-linearizable.js";
+import { pairEvents } from "../../../checker/history/pair.js";
 import { createModel, type ModelName } from "../../../checker/model/models.js";
-import { bruteForceOf, randomObjectEvents, SIMULATED } from "./objects.js";
-import { findProofProblems } from "./proof.js";
 import { drawn, forAll, oneOf } from "../../drawn.js";
 import { rounds } from "../../rounds.js";
+import { bruteForceOf, randomObjectEvents, SIMULATED } from "./objects.js";
+import { findProofProblems } from "./proof.js";
 
 const names = Object.keys(SIMULATED) as (keyof typeof SIMULATED)[];
 const initialOf = (name: ModelName) => (name === "multi-register" ? { x: 0, y: 0 } : undefined);

@@ -1,9 +1,9 @@
 import { describe, expect, test } from "vitest";
 import { checkLinearizable } from "../../../checker/check-linearizable.js";
 import { pairEvents } from "../../../checker/history/pair.js";
-import { bruteForce, operationsOf, randomEvents, type Shape } from "./random.js";
 import { drawn, forAll } from "../../drawn.js";
 import { rounds } from "../../rounds.js";
+import { bruteForce, operationsOf, randomEvents, type Shape } from "./random.js";
 
 const shapes: readonly (Shape & { name: string; rounds: number })[] = (
   [

@@ -1,6 +1,6 @@
 import { describe, expect, test } from "vitest";
-import { historyOfPicture } from "../history/picture.js";
 import { checkLinearizable } from "../../../checker/check-linearizable.js";
+import { historyOfPicture } from "../history/picture.js";
 
 const check = (picture: string) => checkLinearizable(historyOfPicture(picture));
 

@@ -1,7 +1,7 @@
 /** Verifies counterexamples by brute force. */
 
-import type { Counterexample } from "../../../checker/linearizability/details.js";
 import { endOf, type Operation } from "../../../checker/history/operation.js";
+import type { Counterexample } from "../../../checker/linearizability/details.js";
 import { INCONSISTENT, type Model } from "../../../checker/model/model.js";
 
 interface Row {

@@ -5,15 +5,15 @@ import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { gunzipSync } from "node:zlib";
 import { afterAll, describe, expect, test } from "vitest";
-import type { Json, OpEvent } from "../../../checker/history/event.js";
-import { readHistory } from "../../../checker/history/reader.js";
-import { suggestModel } from "../../../checker/history/suggest-model.js";
-import type { History } from "../../../checker/history/operation.js";
-import { pairEvents } from "../../../checker/history/pair.js";
 import {
   checkLinearizable,
   type LinearizableOptions,
 } from "../../../checker/check-linearizable.js";
+import type { Json, OpEvent } from "../../../checker/history/event.js";
+import type { History } from "../../../checker/history/operation.js";
+import { pairEvents } from "../../../checker/history/pair.js";
+import { readHistory } from "../../../checker/history/reader.js";
+import { suggestModel } from "../../../checker/history/suggest-model.js";
 
 const repoRoot = fileURLToPath(new URL("../../../", import.meta.url));
 const corpus = join(repoRoot, "../shared/corpus/linearizability");

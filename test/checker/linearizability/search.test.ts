@@ -13,10 +13,10 @@ import { Search } from "../../../checker/linearizability/search.js";
 import { INCONSISTENT } from "../../../checker/model/model.js";
 import { casRegister } from "../../../checker/model/register.js";
 import { defineModel } from "../../../checker/model/user.js";
-import { events, inTurn } from "../history/in-turn.js";
-import { bruteForce, operationsOf, randomEvents } from "./random.js";
 import { drawn, forAll, oneOf } from "../../drawn.js";
 import { rounds } from "../../rounds.js";
+import { events, inTurn } from "../history/in-turn.js";
+import { bruteForce, operationsOf, randomEvents } from "./random.js";
 
 const HISTORIES = drawn((draw, shorten) =>
   randomEvents(draw, {

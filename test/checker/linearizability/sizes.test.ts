@@ -1,13 +1,13 @@
 import { describe, expect, test } from "vitest";
+import { checkLinearizable } from "../../../checker/check-linearizable.js";
 import type { OpEvent } from "../../../checker/history/event.js";
 import { pairEvents } from "../../../checker/history/pair.js";
-import { checkLinearizable } from "../../../checker/check-linearizable.js";
-import { createModel, type ModelName, MODEL_NAMES } from "../../../checker/model/models.js";
+import { createModel, MODEL_NAMES, type ModelName } from "../../../checker/model/models.js";
+import { type Draw, drawn, forAll, oneOf, type Shorten } from "../../drawn.js";
+import { rounds } from "../../rounds.js";
 import { randomObjectEvents } from "./objects.js";
 import { findProofProblems } from "./proof.js";
 import { randomEvents } from "./random.js";
-import { type Draw, drawn, forAll, oneOf, type Shorten } from "../../drawn.js";
-import { rounds } from "../../rounds.js";
 
 const ROUNDS = rounds(600);
 const initialOf = (name: ModelName) => (name === "multi-register" ? { x: 0, y: 0 } : undefined);

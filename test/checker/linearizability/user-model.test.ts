@@ -1,14 +1,14 @@
 import { expect, test } from "vitest";
+import { loadHistory } from "../../../checker/check-history.js";
+import { checkLinearizable } from "../../../checker/check-linearizable.js";
 import type { Json, OpEvent } from "../../../checker/history/event.js";
 import { endOf } from "../../../checker/history/operation.js";
 import { pairEvents } from "../../../checker/history/pair.js";
-import { loadHistory } from "../../../checker/check-history.js";
-import { checkLinearizable } from "../../../checker/check-linearizable.js";
 import { INCONSISTENT } from "../../../checker/model/model.js";
 import { defineModel } from "../../../checker/model/user.js";
-import { bruteForceOf } from "./objects.js";
 import { type Draw, drawn, forAll, type Shorten } from "../../drawn.js";
 import { rounds } from "../../rounds.js";
+import { bruteForceOf } from "./objects.js";
 
 /** `report` raises a maximum, and `ask` returns it. Each node has its own. */
 const maximum = defineModel<{ readonly best: number }>({

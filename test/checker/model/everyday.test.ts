@@ -10,9 +10,9 @@ import { endOf, type History, type Operation } from "../../../checker/history/op
 import { pairEvents } from "../../../checker/history/pair.js";
 import { readHistory } from "../../../checker/history/reader.js";
 import type { ModelName } from "../../../checker/model/models.js";
+import { drawn, forAll, oneOf } from "../../drawn.js";
 import { rounds } from "../../rounds.js";
 import { drawsOf } from "../linearizability/random.js";
-import { drawn, forAll, oneOf } from "../../drawn.js";
 
 type Call = readonly [f: string, value: Json];
 type Pick = <Item>(items: readonly Item[]) => Item;

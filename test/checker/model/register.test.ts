@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import type { Operation } from "../../../checker/history/operation.js";
-import { historyOfPicture } from "../history/picture.js";
 import { INCONSISTENT } from "../../../checker/model/model.js";
 import { casRegister, register } from "../../../checker/model/register.js";
+import { historyOfPicture } from "../history/picture.js";
 
 const op = (name: string): Operation => historyOfPicture(`0: |-${name}-|`).operations[0]!;
 

@@ -2,7 +2,7 @@
 
 import type { Json } from "../../../checker/history/event.js";
 import { readHistory } from "../../../checker/history/reader.js";
-import { judgeHistory, type JudgeOptions } from "../../../checker/judge.js";
+import { type JudgeOptions, judgeHistory } from "../../../checker/judge.js";
 
 export type Line = { readonly [field: string]: Json };
 

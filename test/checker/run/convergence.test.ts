@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
-import { checkConvergence, checkDurability } from "../../../checker/run/convergence.js";
 import { formatValue } from "../../../checker/history/canonical.js";
 import type { FaultEvent, Json } from "../../../checker/history/event.js";
 import { endOf, type Operation } from "../../../checker/history/operation.js";
-import { cas, history, type Line, r, w } from "../staleness/histories.js";
+import { checkConvergence, checkDurability } from "../../../checker/run/convergence.js";
 import { between, drawn, forAll } from "../../drawn.js";
 import { rounds } from "../../rounds.js";
+import { cas, history, type Line, r, w } from "../staleness/histories.js";
 
 // One event is one millisecond.
 const dump = (from: number, node: string, value: Json, more: Partial<Line> = {}): Line => ({

@@ -4,8 +4,8 @@ import { expect, test } from "vitest";
 import type { Json } from "../../../checker/history/event.js";
 import { expectStatus } from "../../wording.js";
 import {
-  call,
   COMPLETE,
+  call,
   exit,
   fault,
   inject,

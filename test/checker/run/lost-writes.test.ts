@@ -1,9 +1,9 @@
 /** Which checker counts the lost writes, and when that count is an answer. */
 
 import { expect, test } from "vitest";
-import { countLostWrites, scoreLostWrites } from "../../../checker/run/lost-writes.js";
-import { formatAnswer, type LostWrites, type CheckResult } from "../../../checker/verdict.js";
 import type { CheckerName } from "../../../checker/checker-names.js";
+import { countLostWrites, scoreLostWrites } from "../../../checker/run/lost-writes.js";
+import { type CheckResult, formatAnswer, type LostWrites } from "../../../checker/verdict.js";
 
 const found = (checker: CheckerName, count?: number): CheckResult => ({
   checker,

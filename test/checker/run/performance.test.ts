@@ -5,10 +5,10 @@ import { quantile, sortNumbers } from "../../../checker/quantile.js";
 import { checkPerformance, measurePerformance } from "../../../checker/run/performance.js";
 import {
   describeAvailability,
-  summarizeAvailability,
   describeLateness,
   describeUnsent,
   formatLatency,
+  summarizeAvailability,
 } from "../../../checker/run/performance-text.js";
 import { measureLimit } from "../../../src/check/limits.js";
 import { type Limit, parseExpectation } from "../../../src/core/expectation.js";

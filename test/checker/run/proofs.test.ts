@@ -4,12 +4,12 @@ import { expect, test } from "vitest";
 import {
   findEarlyViolation,
   findProofBefore,
-  judgeHistory,
   type JudgeOptions,
+  judgeHistory,
 } from "../../../checker/judge.js";
 import {
-  call,
   COMPLETE,
+  call,
   exit,
   inject,
   judge,

@@ -1,19 +1,21 @@
 /** Each rule of a run has a history just inside of it, and one just outside. */
 
 import { expect, test } from "vitest";
+import { findDetails } from "../../../checker/checks.js";
 import type { Json } from "../../../checker/history/event.js";
 import {
   type CustomResult,
-  judgeHistory,
   type JudgeOptions,
+  judgeHistory,
   linearizable,
 } from "../../../checker/judge.js";
 import { defineModel } from "../../../checker/model/user.js";
 import { listServiceKinds } from "../../../checker/run/services.js";
 import { checkTested } from "../../../checker/run/tested.js";
+import { expectStatus } from "../../wording.js";
 import {
-  call,
   COMPLETE,
+  call,
   exit,
   fault,
   inject,
@@ -23,8 +25,6 @@ import {
   STALE,
   toHistory,
 } from "./complete-run.js";
-import { findDetails } from "../../../checker/checks.js";
-import { expectStatus } from "../../wording.js";
 
 type Changes = Partial<typeof COMPLETE>;
 

@@ -7,11 +7,11 @@ import {
   explainZero,
   listMissed,
   listSituationLines,
-  type SituationId,
-  sumReached,
-  listUnreached,
   listSituationsByTrial,
   listSplits,
+  listUnreached,
+  type SituationId,
+  sumReached,
 } from "../../../checker/run/situations.js";
 import { fault, note, toHistory } from "./complete-run.js";
 import { NODES, recordStory } from "./story.js";

@@ -1,15 +1,15 @@
 import { expect, test } from "vitest";
-import { checkConvergence } from "../../../checker/run/convergence.js";
-import type { FaultEvent, Json } from "../../../checker/history/event.js";
-import { checkPerformance } from "../../../checker/run/performance.js";
-import { SESSION_GUARANTEES } from "../../../checker/consistency/session-details.js";
 import { checkSession } from "../../../checker/consistency/session.js";
+import { SESSION_GUARANTEES } from "../../../checker/consistency/session-details.js";
+import type { FaultEvent, Json } from "../../../checker/history/event.js";
+import { checkConvergence } from "../../../checker/run/convergence.js";
+import { checkPerformance } from "../../../checker/run/performance.js";
+import { checkTested } from "../../../checker/run/tested.js";
 import { checkWeakRegister } from "../../../checker/staleness/regular.js";
 import { checkStaleness } from "../../../checker/staleness/staleness.js";
-import { checkTested } from "../../../checker/run/tested.js";
-import { history, type Line } from "./histories.js";
 import { drawn, forAll } from "../../drawn.js";
 import { rounds } from "../../rounds.js";
+import { history, type Line } from "./histories.js";
 
 const VALUES: readonly Json[] = [
   null,

@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
-import { checkConvergence } from "../../../checker/run/convergence.js";
 import { readHistory } from "../../../checker/history/reader.js";
+import { checkConvergence } from "../../../checker/run/convergence.js";
 
 test("in a recorded run with last-write-wins, the replicas show a lost write", () => {
   // One key of `kvtest run --mode gossip --set versioning=none --set anti-entropy=200 --nemesis

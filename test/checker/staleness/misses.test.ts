@@ -1,11 +1,11 @@
 import { expect, test } from "vitest";
 import { endOf, type History, type Operation } from "../../../checker/history/operation.js";
 import { pairEvents } from "../../../checker/history/pair.js";
-import { historyOfPicture } from "../history/picture.js";
 import { findMisses } from "../../../checker/staleness/misses.js";
-import { rounds } from "../../rounds.js";
-import { randomEvents } from "../linearizability/random.js";
 import { drawn, forAll } from "../../drawn.js";
+import { rounds } from "../../rounds.js";
+import { historyOfPicture } from "../history/picture.js";
+import { randomEvents } from "../linearizability/random.js";
 
 test.each([
   ["|-r2-|", "kept"],

@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
 import { endOf, type History } from "../../../checker/history/operation.js";
 import { checkWeakRegister } from "../../../checker/staleness/regular.js";
-import { isAtomic } from "./brute.js";
-import { cas, history, type Line, r, randomHistory, w } from "./histories.js";
 import { between, drawn, forAll, oneOf } from "../../drawn.js";
 import { rounds } from "../../rounds.js";
+import { isAtomic } from "./brute.js";
+import { cas, history, type Line, r, randomHistory, w } from "./histories.js";
 
 const kinds = (...lines: Line[]) => [
   checkWeakRegister(history(lines), "regular").status,

@@ -3,10 +3,10 @@ import { endOf, type History, type Operation } from "../../../checker/history/op
 import type { StaleRead } from "../../../checker/staleness/details.js";
 import { checkStaleness } from "../../../checker/staleness/staleness.js";
 import { wilsonInterval } from "../../../checker/staleness/wilson.js";
+import { between, drawn, forAll, oneOf } from "../../drawn.js";
 import { rounds } from "../../rounds.js";
 import { isAtomic, smallestK } from "./brute.js";
-import { type Line, cas, history, r, randomHistory, w } from "./histories.js";
-import { between, drawn, forAll, oneOf } from "../../drawn.js";
+import { cas, history, type Line, r, randomHistory, w } from "./histories.js";
 
 const check = (...lines: Line[]) => checkStaleness(history(lines));
 

@@ -4,10 +4,10 @@ import type { History } from "../../../checker/history/operation.js";
 import { checkEcho } from "../../../checker/workload/echo.js";
 import { checkEventualCounter } from "../../../checker/workload/eventual-counter.js";
 import { checkEventualSet } from "../../../checker/workload/eventual-set.js";
-import { call, type Line, note, toHistory } from "../run/complete-run.js";
-import { generateHistory, historyOf, VerdictCounts } from "./random-history.js";
 import { drawn, forAll } from "../../drawn.js";
 import { rounds } from "../../rounds.js";
+import { call, type Line, note, toHistory } from "../run/complete-run.js";
+import { generateHistory, historyOf, VerdictCounts } from "./random-history.js";
 import { expectCompleteProof } from "./shown-proofs.js";
 
 const done = (process: number, f: string, value: Json, result: Json) =>

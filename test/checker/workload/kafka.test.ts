@@ -1,13 +1,13 @@
 import { expect, test } from "vitest";
 import { checkHistory } from "../../../checker/check-history.js";
 import type { Json, OpEvent } from "../../../checker/history/event.js";
-import { pairEvents } from "../../../checker/history/pair.js";
 import type { History } from "../../../checker/history/operation.js";
+import { pairEvents } from "../../../checker/history/pair.js";
 import { checkKafka } from "../../../checker/workload/kafka.js";
-import { events, inTurn } from "../history/in-turn.js";
-import { VerdictCounts } from "./random-history.js";
 import { drawn, forAll } from "../../drawn.js";
 import { rounds } from "../../rounds.js";
+import { events, inTurn } from "../history/in-turn.js";
+import { VerdictCounts } from "./random-history.js";
 import { expectCompleteProof } from "./shown-proofs.js";
 
 type Row = readonly [process: number, f: string, key: string | null, value: Json, result: Json];

@@ -7,11 +7,11 @@ import type { HistoryEvent, Json } from "../../../checker/history/event.js";
 import { pairEvents } from "../../../checker/history/pair.js";
 import { checkJobs } from "../../../checker/workload/jobs.js";
 import { checkLock } from "../../../checker/workload/lock.js";
-import { rounds } from "../../rounds.js";
-import { expectCompleteProof } from "./shown-proofs.js";
-import { VerdictCounts } from "./random-history.js";
 import { drawn, forAll } from "../../drawn.js";
+import { rounds } from "../../rounds.js";
 import { expectStatus } from "../../wording.js";
+import { VerdictCounts } from "./random-history.js";
+import { expectCompleteProof } from "./shown-proofs.js";
 
 /** Times in ms. The lease is 100 ms. */
 interface Call {

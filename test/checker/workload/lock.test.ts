@@ -3,11 +3,11 @@ import { checkHistory } from "../../../checker/check-history.js";
 import type { HistoryEvent } from "../../../checker/history/event.js";
 import { pairEvents } from "../../../checker/history/pair.js";
 import { checkLock } from "../../../checker/workload/lock.js";
+import { drawn, forAll } from "../../drawn.js";
 import { rounds } from "../../rounds.js";
+import { expectStatus } from "../../wording.js";
 import { permutations } from "./permutations.js";
 import { VerdictCounts } from "./random-history.js";
-import { drawn, forAll } from "../../drawn.js";
-import { expectStatus } from "../../wording.js";
 
 /** Times in ms: when the lock was asked for, granted, and released. The lease is 100 ms. */
 type Holder = readonly [

@@ -5,11 +5,11 @@ import { endOf, type History, type Operation } from "../../../checker/history/op
 import { checkBank } from "../../../checker/workload/bank.js";
 import { checkCounter, checkPnCounter } from "../../../checker/workload/counter.js";
 import { checkUniqueIds } from "../../../checker/workload/unique-ids.js";
-import { inTurn } from "../history/in-turn.js";
-import { okRows } from "./ok-rows.js";
-import { VerdictCounts, historyOf, isLinearizable, generateHistory } from "./random-history.js";
 import { drawn, forAll } from "../../drawn.js";
 import { rounds } from "../../rounds.js";
+import { inTurn } from "../history/in-turn.js";
+import { okRows } from "./ok-rows.js";
+import { generateHistory, historyOf, isLinearizable, VerdictCounts } from "./random-history.js";
 import { expectCompleteProof } from "./shown-proofs.js";
 
 const counters = (signs: boolean, maxErrorRate: number) =>

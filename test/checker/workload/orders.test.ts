@@ -4,11 +4,11 @@ import { endOf, type History, type Operation } from "../../../checker/history/op
 import { checkCausalReverse } from "../../../checker/workload/causal-reverse.js";
 import { checkLongFork } from "../../../checker/workload/long-fork.js";
 import { checkMonotonic } from "../../../checker/workload/monotonic.js";
-import { okRows } from "./ok-rows.js";
-import { VerdictCounts, historyOf, isLinearizable, generateHistory } from "./random-history.js";
-import { permutations } from "./permutations.js";
 import { drawn, forAll } from "../../drawn.js";
 import { rounds } from "../../rounds.js";
+import { okRows } from "./ok-rows.js";
+import { permutations } from "./permutations.js";
+import { generateHistory, historyOf, isLinearizable, VerdictCounts } from "./random-history.js";
 import { expectCompleteProof } from "./shown-proofs.js";
 
 type Mop = readonly [f: string, key: Json, value: Json];

@@ -3,10 +3,10 @@ import type { Json } from "../../../checker/history/event.js";
 import type { Operation } from "../../../checker/history/operation.js";
 import { checkFifoQueue } from "../../../checker/workload/queue.js";
 import { checkTotalQueue } from "../../../checker/workload/total-queue.js";
-import { okRows } from "./ok-rows.js";
-import { VerdictCounts, historyOf, isLinearizable, generateHistory } from "./random-history.js";
 import { drawn, forAll } from "../../drawn.js";
 import { rounds } from "../../rounds.js";
+import { okRows } from "./ok-rows.js";
+import { generateHistory, historyOf, isLinearizable, VerdictCounts } from "./random-history.js";
 
 interface Shape {
   readonly maxErrorRate: number;

@@ -3,9 +3,9 @@
  * linearizations.
  */
 
-import { pairEvents } from "../../../checker/history/pair.js";
 import type { Json, OpEvent } from "../../../checker/history/event.js";
 import { endOf, type History, type Operation } from "../../../checker/history/operation.js";
+import { pairEvents } from "../../../checker/history/pair.js";
 
 interface Request {
   readonly f: string;

@@ -1,14 +1,14 @@
 import { expect, test } from "vitest";
+import { checkHistory } from "../../../checker/check-history.js";
 import type { Json } from "../../../checker/history/event.js";
 import { endOf, type History, type Operation } from "../../../checker/history/operation.js";
 import { checkSet } from "../../../checker/workload/set.js";
 import { checkSetFull } from "../../../checker/workload/set-full.js";
-import { checkHistory } from "../../../checker/check-history.js";
-import { inTurn } from "../history/in-turn.js";
-import { okRows } from "./ok-rows.js";
-import { VerdictCounts, historyOf, isLinearizable, generateHistory } from "./random-history.js";
 import { drawn, forAll } from "../../drawn.js";
 import { rounds } from "../../rounds.js";
+import { inTurn } from "../history/in-turn.js";
+import { okRows } from "./ok-rows.js";
+import { generateHistory, historyOf, isLinearizable, VerdictCounts } from "./random-history.js";
 
 /** Nine operations on a set that sometimes loses, hides, invents or repeats an element. */
 const sets = (maxErrorRate: number) =>

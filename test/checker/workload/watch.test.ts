@@ -4,12 +4,12 @@ import type { Json, OpEvent } from "../../../checker/history/event.js";
 import { endOf, type History, type Operation } from "../../../checker/history/operation.js";
 import { pairEvents } from "../../../checker/history/pair.js";
 import { checkWatch } from "../../../checker/workload/watch.js";
+import { type Draw, drawn, forAll, oneOf, type Shorten } from "../../drawn.js";
 import { rounds } from "../../rounds.js";
-import { expectCompleteProof } from "./shown-proofs.js";
+import { expectStatus } from "../../wording.js";
 import { permutations } from "./permutations.js";
 import { VerdictCounts } from "./random-history.js";
-import { type Draw, drawn, forAll, oneOf, type Shorten } from "../../drawn.js";
-import { expectStatus } from "../../wording.js";
+import { expectCompleteProof } from "./shown-proofs.js";
 
 /** An operation from one time to another, by a client of its own. */
 type Row = readonly [

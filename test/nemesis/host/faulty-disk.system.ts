@@ -5,8 +5,8 @@ import { once } from "node:events";
 import { mkdirSync, openSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
-import { readProcessId } from "../../../nemesis/host/processes.js";
 import { createFaultyDisk, explainNoDiskFaults } from "../../../nemesis/host/faulty-disk.js";
+import { readProcessId } from "../../../nemesis/host/processes.js";
 import type { DiskFailure } from "../../../nemesis/system.js";
 import { freshDir } from "../../cli/kvtest.js";
 

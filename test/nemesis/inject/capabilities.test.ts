@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
+import { FAULT_KINDS, type Fault } from "../../../nemesis/fault.js";
 import {
   describeSupport,
-  listSupportedFaults,
   explainUnsupported,
+  listSupportedFaults,
 } from "../../../nemesis/inject/capabilities.js";
-import { FAULT_KINDS, type Fault } from "../../../nemesis/fault.js";
 import type { System, Target } from "../../../nemesis/system.js";
 
 const never = (): Promise<never> => Promise.reject(new Error("not called by these tests"));

@@ -1,13 +1,13 @@
 import { afterEach, describe, expect, test } from "vitest";
 import { CUT_MODES, type CutMode } from "../../../nemesis/system.js";
+import { type Peer, TRANSPORTS, waitUntil } from "./peers.js";
 import {
   closeAll,
-  readCounters,
-  type RelayFixture,
   openRelayFixture,
+  type RelayFixture,
+  readCounters,
   sleep,
 } from "./relay-fixture.js";
-import { type Peer, waitUntil, TRANSPORTS } from "./peers.js";
 
 afterEach(closeAll);
 

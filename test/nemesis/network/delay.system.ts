@@ -2,15 +2,15 @@
 
 import { afterEach, describe, expect, test } from "vitest";
 import { CLIENTS } from "../../../nemesis/system.js";
+import { type Peer, TRANSPORTS } from "./peers.js";
 import {
   closeAll,
-  waitForCounters,
-  readCounters,
   openRelayFixture,
   type RelayFixtureOptions,
+  readCounters,
   sleep,
+  waitForCounters,
 } from "./relay-fixture.js";
-import { type Peer, TRANSPORTS } from "./peers.js";
 
 afterEach(closeAll);
 

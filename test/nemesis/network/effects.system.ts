@@ -1,9 +1,9 @@
 import { afterEach, expect, test } from "vitest";
-import type { LinkCounters } from "../../../nemesis/system.js";
 import type { Framing } from "../../../nemesis/network/message-faults.js";
 import { openRelay, type Relay } from "../../../nemesis/network/relay.js";
-import { closeAll, resources } from "./relay-fixture.js";
+import type { LinkCounters } from "../../../nemesis/system.js";
 import { dial, HOST, type Peer, type Server, startServer, waitUntil } from "./peers.js";
+import { closeAll, resources } from "./relay-fixture.js";
 
 afterEach(closeAll);
 

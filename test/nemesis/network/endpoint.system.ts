@@ -4,7 +4,7 @@ import { createServer, type Socket } from "node:net";
 import type { Duplex } from "node:stream";
 import { expect, test } from "vitest";
 import { openRelay } from "../../../nemesis/network/relay.js";
-import { waitUntil, TRANSPORTS } from "./peers.js";
+import { TRANSPORTS, waitUntil } from "./peers.js";
 
 const BYTES = 24 * 2 ** 20;
 /** More than the socket buffers of a connection hold. */

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { draw } from "../../../checker/base/random.js";
-import { DISTRIBUTIONS, type Distribution } from "../../../nemesis/system.js";
 import { sampleDelayMs } from "../../../nemesis/network/latency.js";
+import { DISTRIBUTIONS, type Distribution } from "../../../nemesis/system.js";
 import { chooseSeed } from "../../rounds.js";
 
 const seed = chooseSeed("latency");

@@ -1,9 +1,9 @@
 import { afterEach, expect, test } from "vitest";
-import { CLIENTS } from "../../../nemesis/system.js";
 import { openLinks } from "../../../nemesis/network/links.js";
 import type { Links } from "../../../nemesis/network/relay.js";
-import { closeAll, resources } from "./relay-fixture.js";
+import { CLIENTS } from "../../../nemesis/system.js";
 import { dial, HOST, startServer, waitUntil } from "./peers.js";
+import { closeAll, resources } from "./relay-fixture.js";
 
 afterEach(closeAll);
 

@@ -1,13 +1,13 @@
 import { afterEach, expect, test } from "vitest";
 import { openLinks } from "../../../nemesis/network/links.js";
-import { openRelay, type Relay } from "../../../nemesis/network/relay.js";
 import {
   type LinkMessage,
-  MessageRecorder,
   MessageLog,
+  MessageRecorder,
 } from "../../../nemesis/network/message-log.js";
-import { closeAll, resources } from "./relay-fixture.js";
+import { openRelay, type Relay } from "../../../nemesis/network/relay.js";
 import { dial, HOST, type Peer, startServer, waitUntil } from "./peers.js";
+import { closeAll, resources } from "./relay-fixture.js";
 
 afterEach(closeAll);
 

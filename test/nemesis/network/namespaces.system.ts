@@ -9,9 +9,9 @@ import type { Fault } from "../../../nemesis/fault.js";
 import { describeSupport, explainUnsupported } from "../../../nemesis/inject/capabilities.js";
 import { createInjector } from "../../../nemesis/inject/injector.js";
 import {
+  explainNoNamespaces,
   type Namespaces,
   openNamespaces,
-  explainNoNamespaces,
 } from "../../../nemesis/network/namespaces.js";
 import { CLIENTS, type InjectionResult, type LinkCounters } from "../../../nemesis/system.js";
 import { waitUntil } from "./peers.js";

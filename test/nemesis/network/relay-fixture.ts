@@ -1,16 +1,16 @@
 /** A relay between n1, n2 and clients, with a server for n2 in this process. */
 
 import { once } from "node:events";
-import type { LinkCounters } from "../../../nemesis/system.js";
 import { openRelay, type Relay } from "../../../nemesis/network/relay.js";
+import type { LinkCounters } from "../../../nemesis/system.js";
 import {
   HOST,
   Peer,
   type Server,
   startServer,
-  waitUntil,
-  type Transport,
   TRANSPORTS,
+  type Transport,
+  waitUntil,
 } from "./peers.js";
 
 /** Closed after each test. */

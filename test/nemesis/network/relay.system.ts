@@ -1,19 +1,19 @@
 import { afterEach, describe, expect, test } from "vitest";
 import { draw } from "../../../checker/base/random.js";
-import { CLIENTS } from "../../../nemesis/system.js";
 import { openRelay } from "../../../nemesis/network/relay.js";
+import { CLIENTS } from "../../../nemesis/system.js";
+import { chooseSeed } from "../../rounds.js";
+import { dial, startServer, TRANSPORTS, waitUntil } from "./peers.js";
 import {
   closeAll,
-  waitForCounters,
-  readCounters,
   openRelayFixture,
   type RelayFixtureOptions,
+  readCounters,
   resources,
   sleep,
+  waitForCounters,
   waitUntilStable,
 } from "./relay-fixture.js";
-import { dial, startServer, waitUntil, TRANSPORTS } from "./peers.js";
-import { chooseSeed } from "../../rounds.js";
 
 const seed = chooseSeed("relay");
 

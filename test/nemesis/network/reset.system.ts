@@ -1,8 +1,8 @@
 /** A reset must not leak a descriptor, which would keep a worker alive forever. */
 
 import { afterEach, expect, test } from "vitest";
+import { TRANSPORTS, waitUntil } from "./peers.js";
 import { closeAll, openRelayFixture } from "./relay-fixture.js";
-import { waitUntil, TRANSPORTS } from "./peers.js";
 
 afterEach(closeAll);
 

@@ -2,11 +2,11 @@
 
 import { expect, test } from "vitest";
 import {
+  formatTcCommands,
   NO_SHAPE,
+  parseShapeCounters,
   type ShapedPackets,
   type TrafficShape,
-  formatTcCommands,
-  parseShapeCounters,
 } from "../../../nemesis/network/traffic-control.js";
 import { SHAPES } from "./traffic-shapes.js";
 

@@ -4,20 +4,20 @@ import { majorityOf } from "../../../checker/base/quorum.js";
 import { draw } from "../../../checker/base/random.js";
 import { createDraw, shuffle } from "../../../nemesis/schedule/draw.js";
 import {
-  type Grudge,
-  PARTITION_PATTERNS,
   aimAtTraffic,
   bridge,
   completeGrudge,
-  listCutLinks,
+  DEFAULT_PATTERNS,
   drawGrudge,
+  type Grudge,
   invertGrudge,
   isolate,
+  listCutLinks,
   majoritiesRing,
   minorityOf,
   minorityThirdOf,
   NODES_MIN,
-  DEFAULT_PATTERNS,
+  PARTITION_PATTERNS,
 } from "../../../nemesis/schedule/grudge.js";
 import { CLIENTS } from "../../../nemesis/system.js";
 import { chooseSeed, rounds } from "../../rounds.js";

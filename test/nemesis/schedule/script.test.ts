@@ -1,11 +1,11 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { FAULT_KINDS } from "../../../nemesis/fault.js";
-import { completeGrudge, isolate } from "../../../nemesis/schedule/grudge.js";
 import { DRAWN_KINDS } from "../../../nemesis/schedule/draw-faults.js";
-import { drawSchedule } from "../draw-schedule.js";
+import { completeGrudge, isolate } from "../../../nemesis/schedule/grudge.js";
 import { readScript, type Script } from "../../../nemesis/schedule/script.js";
 import { chooseSeed, rounds } from "../../rounds.js";
+import { drawSchedule } from "../draw-schedule.js";
 
 const seed = chooseSeed("scripts");
 

@@ -1,11 +1,11 @@
 /** Every protocol mode keeps its promises. More seeds: `npm run soak -- conformance`. */
 
 import { describe, expect, test } from "vitest";
+import { longTest } from "../../long-tests.js";
+import { rounds } from "../../rounds.js";
 import { simulateCluster } from "./hunt/simulate-cluster.js";
 import { NO_PROMISES, PROMISES } from "./modes.js";
 import { firstWithout, seedsWhere } from "./protocol/simulated.js";
-import { rounds } from "../../rounds.js";
-import { longTest } from "../../long-tests.js";
 
 /** Three at least, because one seed may have hardly any operation between its faults. */
 const SEEDS = Math.max(3, rounds(15));

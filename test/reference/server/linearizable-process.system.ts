@@ -3,8 +3,8 @@
 import { afterEach, expect, test } from "vitest";
 import { draw } from "../../../checker/base/random.js";
 import type { Reply } from "../../../src/reference/server/protocol/wire.js";
-import { leaderConfig } from "./protocol/single-node.js";
 import { isLinearizable, type RegisterOp } from "./protocol/linearizable.js";
+import { leaderConfig } from "./protocol/single-node.js";
 import { Client, RealCluster, type RealNode } from "./real-node.js";
 
 /** Minimum and maximum duration. The run ends when there are enough operations. */

@@ -3,7 +3,7 @@ import os from "node:os";
 import path from "node:path";
 import * as fc from "fast-check";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
-import { Log, DamagedLogError, encodeRecord } from "../../../src/reference/server/log.js";
+import { DamagedLogError, encodeRecord, Log } from "../../../src/reference/server/log.js";
 import type { Json } from "../../../src/reference/server/protocol/wire.js";
 import { catchMessage, hideFolders } from "../../wording.js";
 

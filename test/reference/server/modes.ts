@@ -4,10 +4,10 @@
  * settings that need a separate simulation.
  */
 
-import type { MatrixRowSpec } from "../../../src/reference/modes/promises.js";
 import { modeOf } from "../../../src/reference/modes/modes.js";
+import type { MatrixRowSpec } from "../../../src/reference/modes/promises.js";
+import type { ProtocolConfig, QuorumConfig } from "../../../src/reference/server/protocol/wire.js";
 import { configureStore } from "../../../src/reference/settings.js";
-import type { QuorumConfig, ProtocolConfig } from "../../../src/reference/server/protocol/wire.js";
 import { FAILOVER_FAULTS } from "./hunt/bug-simulations.js";
 import { MATRIX_ROWS } from "./matrix/rows.js";
 import {
@@ -16,8 +16,8 @@ import {
   FIVE_NODES,
   fresh,
   linearizable,
-  progresses,
   type Property,
+  progresses,
   type Simulated,
 } from "./protocol/simulated.js";
 import {

@@ -2,8 +2,8 @@
 
 import { setTimeout as sleep } from "node:timers/promises";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { Ring } from "../../../src/reference/server/quorum/ring.js";
 import type { Json } from "../../../src/reference/server/protocol/wire.js";
+import { Ring } from "../../../src/reference/server/quorum/ring.js";
 import { OK, quorumConfig } from "./protocol/single-node.js";
 import { RealCluster, type RealNode } from "./real-node.js";
 

@@ -7,8 +7,8 @@ import { afterEach, expect, test } from "vitest";
 import { REAL_TIME } from "../../../nemesis/index.js";
 import { ReplicaConnection } from "../../../src/reference/connection.js";
 import { LeaderRouter } from "../../../src/reference/leader-router.js";
-import { raftConfig } from "./protocol/single-node.js";
 import { killAll } from "./kill-all.js";
+import { raftConfig } from "./protocol/single-node.js";
 import { RealCluster, type RealNode } from "./real-node.js";
 
 let cluster = new RealCluster();

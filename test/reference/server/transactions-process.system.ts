@@ -6,17 +6,17 @@
 import fs from "node:fs";
 import path from "node:path";
 import { afterEach, describe, expect, test } from "vitest";
-import { checkIsolation } from "../../../checker/check-isolation.js";
-import { fromEvents, type TxnEvent } from "../../checker/isolation/txns.js";
 import { draw } from "../../../checker/base/random.js";
+import { checkIsolation } from "../../../checker/check-isolation.js";
 import type {
   Isolation,
   Json,
   MicroOp,
   Reply,
 } from "../../../src/reference/server/protocol/wire.js";
-import { leaderConfig } from "./protocol/single-node.js";
+import { fromEvents, type TxnEvent } from "../../checker/isolation/txns.js";
 import { type Dump, isWhole } from "./protocol/simulated.js";
+import { leaderConfig } from "./protocol/single-node.js";
 import { Client, RealCluster, type RealNode } from "./real-node.js";
 
 /** Minimum and maximum duration. The run ends when there are enough transactions. */

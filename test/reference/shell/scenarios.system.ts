@@ -1,15 +1,15 @@
 import { expect, test } from "vitest";
-import { testScenarios } from "./play-scenarios.js";
-import { SCENARIOS } from "../../../src/reference/shell/scenarios.js";
-import type { ScenarioPart, Scenario } from "../../../src/reference/shell/scenario.js";
 import { runScenario, type ScenarioResult } from "../../../src/reference/shell/run-scenario.js";
+import type { Scenario, ScenarioPart } from "../../../src/reference/shell/scenario.js";
 import {
-  formatScenarioPart,
   formatConclusion,
+  formatScenarioPart,
   formatScenarioStep,
   formatScenarioTitle,
 } from "../../../src/reference/shell/scenario-text.js";
+import { SCENARIOS } from "../../../src/reference/shell/scenarios.js";
 import { kvtest } from "../../cli/kvtest.js";
+import { testScenarios } from "./play-scenarios.js";
 
 // The commands of the guide play five others, and the soak tests all.
 testScenarios(SCENARIOS.filter(({ name }) => name === "conflict"));

@@ -1,5 +1,5 @@
-import { expect, test } from "vitest";
 import * as fc from "fast-check";
+import { expect, test } from "vitest";
 import { escapeInvisible } from "../../../src/diagnosis/format.js";
 import { escapeText, html, jsonInScript, trusted } from "../../../src/report/chart/html.js";
 import { HOSTILE } from "../sample-runs.js";

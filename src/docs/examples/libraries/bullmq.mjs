@@ -1,5 +1,5 @@
 import { Queue, Worker } from "bullmq";
-import { defineDatabase, DefiniteError, redis } from "kvtest";
+import { DefiniteError, defineDatabase, redis } from "kvtest";
 import { connect } from "./redis-servers.mjs";
 
 const ignore = () => undefined;

@@ -1,4 +1,4 @@
-import { defineDatabase, DefiniteError, postgres } from "kvtest";
+import { DefiniteError, defineDatabase, postgres } from "kvtest";
 import PgBoss from "pg-boss";
 
 const server = postgres();

@@ -1,6 +1,6 @@
 import { E_LOCK_NOT_OWNED, LockFactory } from "@verrou/core";
 import { RedisStore } from "@verrou/core/drivers/redis";
-import { defineDatabase, DefiniteError, redis } from "kvtest";
+import { DefiniteError, defineDatabase, redis } from "kvtest";
 import { connect } from "./redis-servers.mjs";
 
 function refuse(error) {

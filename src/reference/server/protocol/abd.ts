@@ -14,12 +14,12 @@
  * "Wait-Free Synchronization").
  */
 
-import type { AbdConfig, Json, NodeName, Reply, Request } from "./wire.js";
+import { isArray, isCount, isObject } from "../../../../checker/base/json.js";
 import { Deadlines } from "./deadlines.js";
 import { ReplicationDelay } from "./delay.js";
-import { isArray, isCount, isObject } from "../../../../checker/base/json.js";
-import { isBootEntry, Incarnation } from "./incarnation.js";
+import { Incarnation, isBootEntry } from "./incarnation.js";
 import type { Core, Effect, Input, Members, Now } from "./protocol.js";
+import type { AbdConfig, Json, NodeName, Reply, Request } from "./wire.js";
 
 /** The version of a write. Versions are ordered by count, then by node name, and are unique. */
 type Version = readonly [count: number, node: NodeName];

@@ -1,8 +1,8 @@
 /** Hashes of JSON values. Different values have the same hash with a probability of 2^-64. */
 
-import type { Json } from "./wire.js";
-import { draw } from "../../../../checker/base/random.js";
 import { isArray, isObject } from "../../../../checker/base/json.js";
+import { draw } from "../../../../checker/base/random.js";
+import type { Json } from "./wire.js";
 
 /** Returns 64 bits in hexadecimal. The order of an object's fields does not matter. */
 export function hashJson(json: Json): string {

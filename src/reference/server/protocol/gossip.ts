@@ -12,15 +12,15 @@
  * succeed from the same value.
  */
 
-import type { GossipConfig, Json, NodeName, Reply, Request } from "./wire.js";
+import { isArray, isCount, isObject, sameJson } from "../../../../checker/base/json.js";
+import { draw } from "../../../../checker/base/random.js";
 import { Deadlines } from "./deadlines.js";
 import { ReplicationDelay } from "./delay.js";
-import { draw } from "../../../../checker/base/random.js";
 import { hashJson } from "./digest.js";
-import { isArray, isCount, isObject, sameJson } from "../../../../checker/base/json.js";
-import { isBootEntry, Incarnation } from "./incarnation.js";
+import { Incarnation, isBootEntry } from "./incarnation.js";
 import type { Core, Effect, Input, Members, Now } from "./protocol.js";
 import { listVersions, type Versioning } from "./versioning.js";
+import type { GossipConfig, Json, NodeName, Reply, Request } from "./wire.js";
 
 type Message<State extends Json> =
   /** If `op` is null, no reply is expected. */

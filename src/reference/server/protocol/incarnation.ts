@@ -3,9 +3,9 @@
  * a node from one start to the next.
  */
 
-import type { Json, NodeName } from "./wire.js";
 import { isCount, isObject } from "../../../../checker/base/json.js";
 import type { Effect } from "./protocol.js";
+import type { Json, NodeName } from "./wire.js";
 
 /** The log entry at the beginning of each incarnation. */
 export type BootEntry = {

@@ -6,9 +6,9 @@
  * was stamped by a clock that runs ahead, although both were acknowledged.
  */
 
-import type { Json } from "./wire.js";
 import { isCount, isObject } from "../../../../checker/base/json.js";
 import type { Versioning } from "./versioning.js";
+import type { Json } from "./wire.js";
 
 type State = {
   readonly clockMs: number;

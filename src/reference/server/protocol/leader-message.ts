@@ -1,13 +1,13 @@
 /** Messages between the nodes in leader mode without failover, or with `failover: naive`. */
 
-import type { Json } from "./wire.js";
 import { isArray, isCount, isObject } from "../../../../checker/base/json.js";
 import {
-  type OrderedVersion,
   isOrderedVersion,
   isVersionedValue,
+  type OrderedVersion,
   type VersionedValue,
 } from "./version-store.js";
+import type { Json } from "./wire.js";
 
 export type LeaderMessage =
   /** Independent versions of keys. */

@@ -5,9 +5,9 @@
  * clients on its side.
  */
 
-import type { NodeName } from "./wire.js";
 import { draw } from "../../../../checker/base/random.js";
 import type { Effect, Members } from "./protocol.js";
+import type { NodeName } from "./wire.js";
 
 const HEARTBEAT_MS = 50;
 /** Each node draws its timeout between these bounds once, when it starts. */

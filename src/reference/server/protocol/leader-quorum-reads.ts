@@ -3,10 +3,10 @@
  * answers.
  */
 
-import type { Json, LeaderConfig, NodeName } from "./wire.js";
 import { Deadlines } from "./deadlines.js";
-import type { QuorumReadReply, LeaderMessage } from "./leader-message.js";
+import type { LeaderMessage, QuorumReadReply } from "./leader-message.js";
 import type { Effect, Members } from "./protocol.js";
+import type { Json, LeaderConfig, NodeName } from "./wire.js";
 
 type VersionedRead = { readonly version: number; readonly value: Json };
 

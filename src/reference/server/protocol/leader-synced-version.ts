@@ -3,9 +3,9 @@
  * not resend everything.
  */
 
-import type { Json } from "./wire.js";
 import { isCount, isObject } from "../../../../checker/base/json.js";
 import type { Effect } from "./protocol.js";
+import type { Json } from "./wire.js";
 
 export class SyncedVersion {
   #upTo = 0;

@@ -18,28 +18,28 @@
  * P1 to P7 are the rules that all protocols share. `../README.md` lists them.
  */
 
+import { sameJson } from "../../../../checker/base/json.js";
+import { addTo } from "../../../../checker/base/lists.js";
 import { isReadOnlyTxn, runMicroOps } from "../../../../checker/base/micro-op.js";
-import type { Json, LeaderConfig, MicroOp, NodeName, Reply, Request } from "./wire.js";
-import { ReplicationProgress } from "./replication-progress.js";
 import { Deadlines } from "./deadlines.js";
 import { ReplicationDelay } from "./delay.js";
-import { sameJson } from "../../../../checker/base/json.js";
+import { Incarnation, isBootEntry } from "./incarnation.js";
 import { type Ack, isLeaderMessage, type LeaderMessage } from "./leader-message.js";
-import { isBootEntry, Incarnation } from "./incarnation.js";
 import { NaiveFailover } from "./leader-naive.js";
 import { QuorumReads } from "./leader-quorum-reads.js";
 import { SyncedVersion } from "./leader-synced-version.js";
 import type { Core, Effect, Input, Members, Now } from "./protocol.js";
+import { ReplicationProgress } from "./replication-progress.js";
 import { type TransactionCommit, Transactions } from "./transactions.js";
 import {
-  type OrderedVersion,
   isAtomicGroupEntry,
   isVersionedValue,
+  type OrderedVersion,
   persistVersions,
   type VersionedValue,
   VersionStore,
 } from "./version-store.js";
-import { addTo } from "../../../../checker/base/lists.js";
+import type { Json, LeaderConfig, MicroOp, NodeName, Reply, Request } from "./wire.js";
 
 /** A pending write, or the writes of a pending transaction. */
 interface WaitingWrite {

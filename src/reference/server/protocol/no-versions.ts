@@ -3,9 +3,9 @@
  * breaks rule P6 (merge-is-a-join), so replicas can diverge.
  */
 
-import type { Json } from "./wire.js";
 import { isCount, isObject } from "../../../../checker/base/json.js";
 import type { Versioning } from "./versioning.js";
+import type { Json } from "./wire.js";
 
 type Plain = { readonly value: Json };
 

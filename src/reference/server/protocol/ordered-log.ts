@@ -3,8 +3,8 @@
  * resulting values.
  */
 
-import type { Json, NodeName, Reply } from "./wire.js";
 import { isObject, sameJson } from "../../../../checker/base/json.js";
+import type { Json, NodeName, Reply } from "./wire.js";
 
 export type OrderedWrite =
   | { readonly f: "write"; readonly key: string; readonly value: Json }

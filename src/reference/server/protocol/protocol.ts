@@ -8,9 +8,9 @@
  * P1 to P7 are the rules that all protocols share. `../README.md` lists them.
  */
 
-import type { Json, NodeName, Reply, Request } from "./wire.js";
 import type { Invariants } from "./invariants.js";
 import type { BugName } from "./planted-bugs.js";
+import type { Json, NodeName, Reply, Request } from "./wire.js";
 
 /** The times that come with every input. */
 export interface Now {

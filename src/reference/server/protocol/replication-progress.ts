@@ -4,11 +4,11 @@
  * persists it, so that a restarted leader need not resend everything.
  */
 
-import type { Json, NodeName } from "./wire.js";
 import { AtomicGroups } from "./atomic-groups.js";
 import type { ReplicationDelay } from "./delay.js";
 import type { Effect } from "./protocol.js";
 import type { OrderedVersion, VersionedValue, VersionStore } from "./version-store.js";
+import type { Json, NodeName } from "./wire.js";
 
 /** Unacknowledged versions are sent again after this time plus twice the injected delay. */
 const RESEND_AFTER_MS = 200;

@@ -13,13 +13,13 @@
  * persists each write before it sends it to others (rule P1, durable-first).
  */
 
-import type { Json, NodeName, Reply, SequencerConfig } from "./wire.js";
+import { isArray, isCount, isObject } from "../../../../checker/base/json.js";
 import { Deadlines } from "./deadlines.js";
 import { ReplicationDelay } from "./delay.js";
-import { isArray, isCount, isObject } from "../../../../checker/base/json.js";
-import { isBootEntry, Incarnation } from "./incarnation.js";
+import { Incarnation, isBootEntry } from "./incarnation.js";
+import { isOrderedWrite, type OrderedEntry, OrderedLog, type OrderedWrite } from "./ordered-log.js";
 import type { Core, Effect, Input, Members, Now } from "./protocol.js";
-import { isOrderedWrite, type OrderedWrite, type OrderedEntry, OrderedLog } from "./ordered-log.js";
+import type { Json, NodeName, Reply, SequencerConfig } from "./wire.js";
 
 type Message =
   /** To the sequencer: assign this write a position. */

@@ -8,12 +8,12 @@
  * may not survive. The same seed and the same calls give the same trace.
  */
 
-import type { Json, NodeName, Reply, Request } from "./wire.js";
 import { draw } from "../../../../checker/base/random.js";
-import type { Core, Effect, Input, Members, Now } from "./protocol.js";
 import { EventQueue } from "./event-queue.js";
 import type { Invariants } from "./invariants.js";
+import type { Core, Effect, Input, Members, Now } from "./protocol.js";
 import { SimulatedLinks } from "./simulated-links.js";
+import type { Json, NodeName, Reply, Request } from "./wire.js";
 
 /** A uniform distribution between two bounds, ms. */
 export type RangeMs = readonly [lowMs: number, highMs: number];

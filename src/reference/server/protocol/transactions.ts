@@ -8,10 +8,7 @@
  * of every key.
  */
 
-import type { DoneMicroOp, Isolation, Json, MicroOp, Reply } from "./wire.js";
 import { sameJson } from "../../../../checker/base/json.js";
-import { draw } from "../../../../checker/base/random.js";
-import { Locks, type LocksChanged } from "./locks.js";
 import {
   isInRange,
   isReadThenWrite,
@@ -19,7 +16,10 @@ import {
   runMicroOp,
   scanRows,
 } from "../../../../checker/base/micro-op.js";
+import { draw } from "../../../../checker/base/random.js";
+import { Locks, type LocksChanged } from "./locks.js";
 import type { Effect, Members } from "./protocol.js";
+import type { DoneMicroOp, Isolation, Json, MicroOp, Reply } from "./wire.js";
 
 interface Level {
   /** What a read sees, unless its own transaction wrote the key. */

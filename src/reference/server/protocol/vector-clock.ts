@@ -13,9 +13,9 @@
  * is a valid context.
  */
 
-import type { Json, NodeName } from "./wire.js";
 import { isArray, isCount, isObject, sameJson } from "../../../../checker/base/json.js";
 import type { Versioning } from "./versioning.js";
+import type { Json, NodeName } from "./wire.js";
 
 type Vector = { readonly [node: NodeName]: number };
 

@@ -3,9 +3,9 @@
  * applied atomically.
  */
 
-import type { Json } from "./wire.js";
 import { isArray, isCount, isObject } from "../../../../checker/base/json.js";
 import type { Effect } from "./protocol.js";
+import type { Json } from "./wire.js";
 
 /** A version of a key, as in messages and logs. */
 export type VersionedValue = {

@@ -4,12 +4,12 @@
  * works without reads or hints.
  */
 
-import type { Json, NodeName } from "../protocol/wire.js";
-import { hashJson } from "../protocol/digest.js";
 import { draw } from "../../../../checker/base/random.js";
+import { hashJson } from "../protocol/digest.js";
 import type { Effect } from "../protocol/protocol.js";
+import type { Json, NodeName } from "../protocol/wire.js";
 import { type ReplicaContext, sendMessage } from "./context.js";
-import { MERKLE_DEPTH, differingPrefixes, MerkleTree } from "./merkle.js";
+import { differingPrefixes, MERKLE_DEPTH, MerkleTree } from "./merkle.js";
 import type { QuorumMessage } from "./message.js";
 
 type AntiEntropyMessage<State extends Json> = Extract<

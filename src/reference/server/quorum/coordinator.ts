@@ -6,24 +6,24 @@
  * keeps the write as a hint, which is a copy that is meant for that replica.
  */
 
-import type { Json, NodeName } from "../protocol/wire.js";
-import { Deadlines } from "../protocol/deadlines.js";
 import { sameJson } from "../../../../checker/base/json.js";
+import { Deadlines } from "../protocol/deadlines.js";
 import type { Effect, Now } from "../protocol/protocol.js";
+import type { Json, NodeName } from "../protocol/wire.js";
 import { type ReplicaContext, sendMessage } from "./context.js";
+import { uniteGroups } from "./key-placement.js";
 import type { CoordinatedRequest, QuorumMessage } from "./message.js";
 import {
-  type Requester,
-  sendReply,
-  OK_REPLY,
-  mismatchReply,
-  type PendingOperation,
-  timeoutReply,
   isReached,
+  mismatchReply,
+  OK_REPLY,
+  type PendingOperation,
   type PendingRead,
   type PendingWrite,
+  type Requester,
+  sendReply,
+  timeoutReply,
 } from "./operation.js";
-import { uniteGroups } from "./key-placement.js";
 
 /**
  * Fraction of the timeout after which a stand-in takes over for a replica that has not answered.

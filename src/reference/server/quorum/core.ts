@@ -14,22 +14,22 @@
  * and a quorum write. It is not atomic: two cas operations can both succeed from the same value.
  */
 
-import type { Json, NodeName, QuorumConfig } from "../protocol/wire.js";
 import { ReplicationDelay } from "../protocol/delay.js";
-import { isBootEntry, Incarnation } from "../protocol/incarnation.js";
+import { Incarnation, isBootEntry } from "../protocol/incarnation.js";
 import type { Core, Effect, Input, Members, Now } from "../protocol/protocol.js";
+import { listVersions, type Versioning } from "../protocol/versioning.js";
+import type { Json, NodeName, QuorumConfig } from "../protocol/wire.js";
 import { AntiEntropy } from "./anti-entropy.js";
-import { RingCoordinator, isViewEntry } from "./ring-coordinator.js";
+import { type ReplicaContext, sendMessage } from "./context.js";
 import { Coordinator } from "./coordinator.js";
 import { GossipMembership } from "./gossip.js";
-import { TombstoneGc } from "./tombstone-gc.js";
 import { HintedHandoff } from "./handoff.js";
+import { KeyPlacement } from "./key-placement.js";
 import { KeyStore } from "./key-store.js";
-import { type ReplicaContext, sendMessage } from "./context.js";
 import { decodeMessage, type QuorumMessage } from "./message.js";
 import { RangeTransfer } from "./range-transfer.js";
-import { KeyPlacement } from "./key-placement.js";
-import { listVersions, type Versioning } from "../protocol/versioning.js";
+import { isViewEntry, RingCoordinator } from "./ring-coordinator.js";
+import { TombstoneGc } from "./tombstone-gc.js";
 
 export class QuorumCore<State extends Json> implements Core {
   readonly #context: ReplicaContext<State>;

@@ -6,9 +6,9 @@
  * number of the node's start) first, and only then by count.
  */
 
-import type { Json, NodeName } from "../protocol/wire.js";
 import { draw } from "../../../../checker/base/random.js";
 import type { Effect, Now } from "../protocol/protocol.js";
+import type { Json, NodeName } from "../protocol/wire.js";
 import { type ReplicaContext, sendMessage } from "./context.js";
 import type { Heartbeat } from "./message.js";
 

@@ -4,8 +4,8 @@
  * these acknowledge them.
  */
 
-import type { Json, NodeName } from "../protocol/wire.js";
 import type { Effect } from "../protocol/protocol.js";
+import type { Json, NodeName } from "../protocol/wire.js";
 import type { ReplicaContext } from "./context.js";
 import type { QuorumMessage } from "./message.js";
 

@@ -3,8 +3,8 @@
  * failed. During a change of the ring (see view.ts) a key has both old and new replicas.
  */
 
-import type { NodeName, QuorumConfig } from "../protocol/wire.js";
 import type { Members } from "../protocol/protocol.js";
+import type { NodeName, QuorumConfig } from "../protocol/wire.js";
 import { Ring } from "./ring.js";
 import { initialView, type RingView } from "./view.js";
 

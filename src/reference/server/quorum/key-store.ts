@@ -3,10 +3,10 @@
  * that were down), and the forwarded requests that it has seen.
  */
 
-import type { Json, NodeName } from "../protocol/wire.js";
 import { isCount, isObject, type JsonObject } from "../../../../checker/base/json.js";
 import type { Effect } from "../protocol/protocol.js";
 import type { Versioning } from "../protocol/versioning.js";
+import type { Json, NodeName } from "../protocol/wire.js";
 
 export type KeyChangeListener<State> = (
   key: string,

@@ -1,7 +1,7 @@
 /** Messages between the nodes of a leaderless cluster, and their validation. */
 
-import type { Json, NodeName, Reply, Request } from "../protocol/wire.js";
 import { isArray, isCount, isObject, type JsonObject } from "../../../../checker/base/json.js";
+import type { Json, NodeName, Reply, Request } from "../protocol/wire.js";
 import { isRingView, type RingView } from "./view.js";
 
 /** Requests that need a coordinator. */

@@ -3,8 +3,8 @@
  * coordinators and stand-ins.
  */
 
-import type { Json, NodeName, Reply } from "../protocol/wire.js";
 import type { Effect } from "../protocol/protocol.js";
+import type { Json, NodeName, Reply } from "../protocol/wire.js";
 import { sendMessage } from "./context.js";
 import type { CoordinatedRequest } from "./message.js";
 

@@ -8,8 +8,8 @@
  * not transferred.
  */
 
-import type { Json, NodeName } from "../protocol/wire.js";
 import type { Effect, Now } from "../protocol/protocol.js";
+import type { Json, NodeName } from "../protocol/wire.js";
 import type { ReplicaContext } from "./context.js";
 import type { QuorumMessage } from "./message.js";
 

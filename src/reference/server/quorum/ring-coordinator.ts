@@ -10,16 +10,16 @@
  * waits for those that are down, while reads and writes continue.
  */
 
-import type { Json, NodeName, Reply } from "../protocol/wire.js";
-import { Deadlines } from "../protocol/deadlines.js";
 import { isObject } from "../../../../checker/base/json.js";
+import { Deadlines } from "../protocol/deadlines.js";
 import type { Effect, Now } from "../protocol/protocol.js";
-import type { Coordinator } from "./coordinator.js";
+import type { Json, NodeName, Reply } from "../protocol/wire.js";
 import { type ReplicaContext, sendMessage } from "./context.js";
+import type { Coordinator } from "./coordinator.js";
 import type { QuorumMessage, RingChange } from "./message.js";
-import type { RangeTransfer } from "./range-transfer.js";
 import type { Requester } from "./operation.js";
-import { nextView, startChange, isRingView, type RingView } from "./view.js";
+import type { RangeTransfer } from "./range-transfer.js";
+import { isRingView, nextView, type RingView, startChange } from "./view.js";
 
 /** Interval at which unacknowledged views and keys are sent again. */
 const ROUND_MS = 40;

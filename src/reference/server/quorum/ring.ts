@@ -8,9 +8,9 @@
  * computes the same ring from the same names.
  */
 
-import type { NodeName } from "../protocol/wire.js";
-import { draw } from "../../../../checker/base/random.js";
 import { countWhile } from "../../../../checker/base/lists.js";
+import { draw } from "../../../../checker/base/random.js";
+import type { NodeName } from "../protocol/wire.js";
 
 /** The positions of each node on the ring, unless the configuration sets them. */
 const VIRTUAL_NODES = 16;

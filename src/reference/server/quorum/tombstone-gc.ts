@@ -9,8 +9,8 @@
  * longest delay of a message.
  */
 
-import type { Json, NodeName } from "../protocol/wire.js";
 import type { Effect, Now } from "../protocol/protocol.js";
+import type { Json, NodeName } from "../protocol/wire.js";
 import { type ReplicaContext, sendMessage } from "./context.js";
 
 /** The most tombstones that one round collects or asks about. */

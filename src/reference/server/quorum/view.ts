@@ -13,8 +13,8 @@
  *     stable    new replicas    the new replicas          it holds only its own keys
  */
 
-import type { Json, NodeName } from "../protocol/wire.js";
 import { isArray, isCount, isObject } from "../../../../checker/base/json.js";
+import type { Json, NodeName } from "../protocol/wire.js";
 
 const STEPS = ["stable", "spread", "move", "turn"] as const;
 type RingStep = (typeof STEPS)[number];

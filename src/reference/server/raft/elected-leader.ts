@@ -11,13 +11,13 @@
  * values that were read also wait until a majority has confirmed that this node still leads.
  */
 
-import { isReadOnlyTxn } from "../../../../checker/base/micro-op.js";
-import type { Json, LeaderConfig, MicroOp, Reply, Request } from "../protocol/wire.js";
 import { sameJson } from "../../../../checker/base/json.js";
-import type { Invariants } from "../protocol/invariants.js";
+import { isReadOnlyTxn } from "../../../../checker/base/micro-op.js";
 import { Deadlines } from "../protocol/deadlines.js";
+import type { Invariants } from "../protocol/invariants.js";
 import type { Core, Effect, Input, Members, Now } from "../protocol/protocol.js";
 import { type TransactionCommit, Transactions } from "../protocol/transactions.js";
+import type { Json, LeaderConfig, MicroOp, Reply, Request } from "../protocol/wire.js";
 import { type RaftLeader, type StepContext } from "./leader.js";
 import { RaftCore } from "./raft.js";
 import type { RaftState } from "./raft-state.js";

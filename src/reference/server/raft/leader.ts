@@ -10,10 +10,10 @@
  * rules that `../README.md` lists.
  */
 
-import type { NodeName, RaftConfig, Reply } from "../protocol/wire.js";
 import { Deadlines } from "../protocol/deadlines.js";
 import type { ReplicationDelay } from "../protocol/delay.js";
 import type { Effect, Members, Now } from "../protocol/protocol.js";
+import type { NodeName, RaftConfig, Reply } from "../protocol/wire.js";
 import { type Follower, Followers } from "./followers.js";
 import { Lease } from "./lease.js";
 import type { RaftCommand, RaftMessage } from "./message.js";

@@ -1,7 +1,7 @@
 /** Messages between Raft nodes, and what they persist: entries and snapshots. */
 
-import type { Json, MicroOp, NodeName, Session } from "../protocol/wire.js";
 import { isArray, isCount, isObject } from "../../../../checker/base/json.js";
+import type { Json, MicroOp, NodeName, Session } from "../protocol/wire.js";
 
 /** The command in a log entry. */
 export type RaftCommand =

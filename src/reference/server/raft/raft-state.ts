@@ -3,12 +3,12 @@
  * applied, and the latest snapshot. Everything that must survive a restart is persisted here.
  */
 
-import type { Json, NodeName, Reply } from "../protocol/wire.js";
 import { isArray, isCount, isObject } from "../../../../checker/base/json.js";
 import type { Effect, Members } from "../protocol/protocol.js";
+import type { Json, NodeName, Reply } from "../protocol/wire.js";
+import { isRaftEntry, isRaftSnapshot, type RaftEntry, type RaftSnapshot } from "./message.js";
 import { RaftLog } from "./raft-log.js";
 import { StateMachine } from "./state-machine.js";
-import { type RaftEntry, isRaftEntry, isRaftSnapshot, type RaftSnapshot } from "./message.js";
 
 export interface RaftStateOptions extends Pick<Members, "bug" | "invariants"> {
   readonly voters: readonly NodeName[];

@@ -9,13 +9,13 @@
  */
 
 import { isReadOnlyTxn } from "../../../../checker/base/micro-op.js";
-import type { Json, NodeName, RaftConfig, Reply, Request } from "../protocol/wire.js";
-import { ReplicationDelay } from "../protocol/delay.js";
 import { draw } from "../../../../checker/base/random.js";
+import { ReplicationDelay } from "../protocol/delay.js";
 import type { Core, Effect, Input, Members } from "../protocol/protocol.js";
+import type { Json, NodeName, RaftConfig, Reply, Request } from "../protocol/wire.js";
 import { assertSafety } from "./assert-safety.js";
 import { DEADLINE_TIMER, RaftLeader, type StepContext } from "./leader.js";
-import { type RaftAppend, isRaftMessage, type RaftMessage } from "./message.js";
+import { isRaftMessage, type RaftAppend, type RaftMessage } from "./message.js";
 import { RaftState } from "./raft-state.js";
 
 type Role = "follower" | "pre-candidate" | "candidate" | "leader";

@@ -8,9 +8,9 @@
  * 2014, "Consensus: Bridging Theory and Practice", 6.3).
  */
 
-import type { Json, MicroOp, Reply, Session } from "../protocol/wire.js";
 import { isArray, isObject, sameJson } from "../../../../checker/base/json.js";
 import { runMicroOps } from "../../../../checker/base/micro-op.js";
+import type { Json, MicroOp, Reply, Session } from "../protocol/wire.js";
 import type { RaftCommand } from "./message.js";
 
 /**

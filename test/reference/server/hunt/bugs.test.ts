@@ -2,8 +2,8 @@
 
 import { describe, expect, test } from "vitest";
 import { pairEvents } from "../../../../checker/index.js";
-import { huntBug, createBugHunt, huntWithSeed, withoutBug } from "./hunt.js";
 import { isSoakRun } from "../../../rounds.js";
+import { createBugHunt, huntBug, huntWithSeed, withoutBug } from "./hunt.js";
 import { PATCHED_BUGS } from "./patched-bugs.js";
 import { ALL_BUGS, applyPatch } from "./variants.js";
 

@@ -2,6 +2,7 @@
 
 import { Command } from "commander";
 import {
+  type CheckResult,
   checkConvergence,
   checkDurability,
   checkLinearizable,
@@ -10,17 +11,16 @@ import {
   type History,
   type HistoryEvent,
   pairEvents,
-  type CheckResult,
 } from "../../../../checker/index.js";
 import { addOptions, readTestFlags } from "../../../../src/cli/test-options.js";
 import { mergeOptions, TEST_OPTIONS } from "../../../../src/config/options.js";
+import type { GivenOptions } from "../../../../src/option.js";
 import type { PlantedBug } from "../../../../src/reference/server/protocol/planted-bugs.js";
 import { planReference } from "../../../config/plan-test.js";
 import { storeOf } from "../../simulate.js";
 import { findBugSimulation } from "./bug-simulations.js";
 import { type ClusterSimulationConfig, simulateCluster } from "./simulate-cluster.js";
 import type { AnyBugName } from "./variants.js";
-import type { GivenOptions } from "../../../../src/option.js";
 
 type HuntedProperty = PlantedBug["breaks"];
 

@@ -7,21 +7,21 @@
 import { draw } from "../../../../checker/base/random.js";
 import { type HistoryEvent, isOpEvent } from "../../../../checker/index.js";
 import type { TestSpec } from "../../../../src/core/test-spec.js";
+import type { HistoryWriter } from "../../../../src/directory/history-writer.js";
 import { modeOf } from "../../../../src/reference/modes/modes.js";
-import type { SimulatedCluster } from "../../../../src/reference/simulated-cluster.js";
 import type { Members } from "../../../../src/reference/server/protocol/protocol.js";
 import type {
   Simulation,
   SimulationOptions,
 } from "../../../../src/reference/server/protocol/simulate.js";
 import type { ProtocolConfig } from "../../../../src/reference/server/protocol/wire.js";
-import type { HistoryWriter } from "../../../../src/directory/history-writer.js";
+import type { SimulatedCluster } from "../../../../src/reference/simulated-cluster.js";
 import { workloads } from "../../../../src/workload/presets.js";
 import type { OperationMix } from "../../../../src/workload/register.js";
 import type { Workload } from "../../../../src/workload/workload.js";
 import { planReference } from "../../../config/plan-test.js";
 import { simulateEvents } from "../../simulate.js";
-import { type RandomFaultsConfig, RandomFaults } from "./random-faults.js";
+import { RandomFaults, type RandomFaultsConfig } from "./random-faults.js";
 import { type AnyBugName, loadCreateCore } from "./variants.js";
 
 type RegisterOptions = Omit<NonNullable<Parameters<typeof workloads.register>[0]>, "mix"> & {

@@ -1,15 +1,15 @@
 /** Evaluates the properties of the matrix for one run. */
 
 import type { SessionGuarantee } from "../../../../checker/consistency/session-details.js";
-import { endOf, copyOperation } from "../../../../checker/history/operation.js";
+import { copyOperation, endOf } from "../../../../checker/history/operation.js";
 import {
+  type CheckResult,
+  type ConvergenceDetails,
   checkConvergence,
   checkDurability,
   checkSession,
-  type ConvergenceDetails,
   type History,
   type RunVerdict,
-  type CheckResult,
 } from "../../../../checker/index.js";
 import { worstValidity } from "../../../../checker/verdict.js";
 import type { SweepTask } from "../../../../src/batch/sweep/sweep-plan.js";

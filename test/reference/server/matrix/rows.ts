@@ -4,14 +4,14 @@
  */
 
 import { toKebabCase } from "../../../../checker/base/text.js";
-import { TEST_OPTIONS } from "../../../../src/config/options.js";
 import type { Setting } from "../../../../src/batch/sweep/settings.js";
+import { TEST_OPTIONS } from "../../../../src/config/options.js";
+import { MODES } from "../../../../src/reference/modes/modes.js";
 import type {
   MatrixFault,
   MatrixProperty,
   MatrixRowSpec,
 } from "../../../../src/reference/modes/promises.js";
-import { MODES } from "../../../../src/reference/modes/modes.js";
 
 export const MATRIX_ROWS: readonly MatrixRowSpec[] = Object.entries(MODES).flatMap(
   ([mode, { promises }]) =>

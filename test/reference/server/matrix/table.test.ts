@@ -3,13 +3,13 @@ import type { Validity } from "../../../../checker/index.js";
 import { toOptions } from "../../../../src/batch/sweep/settings.js";
 import {
   MATRIX_FAULTS,
-  PROPERTIES,
   type MatrixRowSpec,
+  PROPERTIES,
 } from "../../../../src/reference/modes/promises.js";
 import { listProblems } from "../../../config/plan-test.js";
 import type { MatrixOutcome } from "./outcome.js";
 import { COMMON_FLAGS, MATRIX_ROWS, toSetting } from "./rows.js";
-import { formatMatrixMarkdown, buildMatrix } from "./table.js";
+import { buildMatrix, formatMatrixMarkdown } from "./table.js";
 
 const ROW: MatrixRowSpec = {
   name: "a store",

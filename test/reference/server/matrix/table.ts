@@ -5,12 +5,12 @@
 
 import { formatArguments } from "../../../../src/batch/sweep/settings.js";
 import {
-  type MatrixFault,
   MATRIX_FAULTS,
-  PROPERTIES,
-  PROPERTY_LABELS,
+  type MatrixFault,
   type MatrixProperty,
   type MatrixRowSpec,
+  PROPERTIES,
+  PROPERTY_LABELS,
 } from "../../../../src/reference/modes/promises.js";
 import type { MatrixOutcome } from "./outcome.js";
 import { isPromised, MATRIX_ROWS, toFields } from "./rows.js";

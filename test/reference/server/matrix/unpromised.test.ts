@@ -1,16 +1,16 @@
 import { expect } from "vitest";
-import { runTest } from "../../../../src/harness/run-test.js";
 import { toOptions } from "../../../../src/batch/sweep/settings.js";
+import { runTest } from "../../../../src/harness/run-test.js";
 import {
   type MatrixFault,
-  PROPERTIES,
   type MatrixProperty,
   type MatrixRowSpec,
+  PROPERTIES,
 } from "../../../../src/reference/modes/promises.js";
 import { planReference } from "../../../config/plan-test.js";
-import { evaluateProperties } from "./outcome.js";
-import { isPromised, COMMON_FLAGS, MATRIX_ROWS, toSetting } from "./rows.js";
 import { oneIn } from "../../../long-tests.js";
+import { evaluateProperties } from "./outcome.js";
+import { COMMON_FLAGS, isPromised, MATRIX_ROWS, toSetting } from "./rows.js";
 
 const SEEDS_MAX = 30;
 

@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
 import {
-  SingleNode,
   abdConfig,
-  OK,
   effectKinds,
+  OK,
   replies,
+  SingleNode,
   sentMessages,
   sentTo,
 } from "./single-node.js";

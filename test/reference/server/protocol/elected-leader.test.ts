@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import type { Json } from "../../../../src/reference/server/protocol/wire.js";
-import { SingleNode, leaderConfig, OK, replies, sentTo } from "./single-node.js";
+import { leaderConfig, OK, replies, SingleNode, sentTo } from "./single-node.js";
 
 const fenced = leaderConfig({ failover: "fenced", quorumTimeoutMs: 200 });
 const manual = leaderConfig({ failover: "manual", quorumTimeoutMs: 200 });

@@ -1,11 +1,11 @@
 import { describe, expect, test } from "vitest";
 import type { Json } from "../../../../src/reference/server/protocol/wire.js";
 import {
-  SingleNode,
+  effectKinds,
   gossipConfig,
   OK,
-  effectKinds,
   replies,
+  SingleNode,
   sentMessages,
   sentTo,
 } from "./single-node.js";

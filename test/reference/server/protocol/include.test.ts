@@ -9,7 +9,7 @@ import type {
   MicroOp,
   Reply,
 } from "../../../../src/reference/server/protocol/wire.js";
-import { SingleNode, leaderConfig, replies } from "./single-node.js";
+import { leaderConfig, replies, SingleNode } from "./single-node.js";
 
 const leaderAt = (isolation: Isolation): SingleNode =>
   new SingleNode(leaderConfig({ writeQuorum: 0, isolation, txnStepDelayMs: [1, 1] }));

@@ -5,7 +5,6 @@
 
 import { describe, expect, test } from "vitest";
 import { draw } from "../../../../checker/base/random.js";
-import { Ring } from "../../../../src/reference/server/quorum/ring.js";
 import type { Simulation } from "../../../../src/reference/server/protocol/simulate.js";
 import type {
   Json,
@@ -13,7 +12,9 @@ import type {
   Reply,
   Request,
 } from "../../../../src/reference/server/protocol/wire.js";
-import { SingleNode, quorumConfig, replies, sentMessages, sentTo } from "./single-node.js";
+import { Ring } from "../../../../src/reference/server/quorum/ring.js";
+import { longTest } from "../../../long-tests.js";
+import { rounds } from "../../../rounds.js";
 import { simulateCluster } from "../hunt/simulate-cluster.js";
 import {
   converges,
@@ -21,11 +22,10 @@ import {
   FIVE_NODES,
   healthsOf,
   type Property,
-  seesAcknowledged,
   type Simulated,
+  seesAcknowledged,
 } from "./simulated.js";
-import { rounds } from "../../../rounds.js";
-import { longTest } from "../../../long-tests.js";
+import { quorumConfig, replies, SingleNode, sentMessages, sentTo } from "./single-node.js";
 
 const FIVE = ["n1", "n2", "n3", "n4", "n5"];
 const ring = (settings: Partial<QuorumConfig> = {}): QuorumConfig =>

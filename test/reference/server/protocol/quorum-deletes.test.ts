@@ -1,14 +1,14 @@
 /** Deletes, tombstones and pruned version vectors. */
 
 import { describe, expect, test } from "vitest";
-import type { Effect } from "../../../../src/reference/server/protocol/protocol.js";
 import { createCore } from "../../../../src/reference/server/create-core.js";
+import type { Effect } from "../../../../src/reference/server/protocol/protocol.js";
 import { Simulation } from "../../../../src/reference/server/protocol/simulate.js";
-import { Ring } from "../../../../src/reference/server/quorum/ring.js";
 import type { Json, QuorumConfig } from "../../../../src/reference/server/protocol/wire.js";
-import { SingleNode, OK, quorumConfig, replies, sentMessages, sentTo } from "./single-node.js";
-import { converges, DELETES, firstWithout, FIVE_NODES } from "./simulated.js";
+import { Ring } from "../../../../src/reference/server/quorum/ring.js";
 import { rounds } from "../../../rounds.js";
+import { converges, DELETES, FIVE_NODES, firstWithout } from "./simulated.js";
+import { OK, quorumConfig, replies, SingleNode, sentMessages, sentTo } from "./single-node.js";
 
 const FIVE = ["n1", "n2", "n3", "n4", "n5"];
 const lww = quorumConfig({ quorumTimeoutMs: 120, replicas: 3, antiEntropyMs: 50 });

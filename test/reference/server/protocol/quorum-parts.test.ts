@@ -3,16 +3,16 @@
  */
 
 import { describe, expect, test } from "vitest";
-import type { Effect } from "../../../../src/reference/server/protocol/protocol.js";
 import { createCore } from "../../../../src/reference/server/create-core.js";
+import type { Effect } from "../../../../src/reference/server/protocol/protocol.js";
 import { Simulation } from "../../../../src/reference/server/protocol/simulate.js";
+import type { Json, QuorumConfig } from "../../../../src/reference/server/protocol/wire.js";
 import { MerkleTree } from "../../../../src/reference/server/quorum/merkle.js";
 import { Ring } from "../../../../src/reference/server/quorum/ring.js";
-import type { Json, QuorumConfig } from "../../../../src/reference/server/protocol/wire.js";
-import { SingleNode, OK, quorumConfig, replies, sentMessages, sentTo } from "./single-node.js";
-import { converges, FIVE_NODES, healthsOf, seedsWhere, WITHOUT_KILLS } from "./simulated.js";
-import { type ClusterSimulationResult, simulateCluster } from "../hunt/simulate-cluster.js";
 import { rounds } from "../../../rounds.js";
+import { type ClusterSimulationResult, simulateCluster } from "../hunt/simulate-cluster.js";
+import { converges, FIVE_NODES, healthsOf, seedsWhere, WITHOUT_KILLS } from "./simulated.js";
+import { OK, quorumConfig, replies, SingleNode, sentMessages, sentTo } from "./single-node.js";
 
 const FIVE = ["n1", "n2", "n3", "n4", "n5"];
 const lww = quorumConfig({ quorumTimeoutMs: 120, replicas: 3 });

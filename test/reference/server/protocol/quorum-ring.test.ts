@@ -1,13 +1,13 @@
 import { describe, expect, test } from "vitest";
-import { Ring } from "../../../../src/reference/server/quorum/ring.js";
 import type { Effect } from "../../../../src/reference/server/protocol/protocol.js";
 import type { Json, QuorumConfig } from "../../../../src/reference/server/protocol/wire.js";
+import { Ring } from "../../../../src/reference/server/quorum/ring.js";
 import {
-  SingleNode,
-  OK,
   effectKinds,
+  OK,
   quorumConfig,
   replies,
+  SingleNode,
   sentMessages,
   sentTo,
 } from "./single-node.js";

@@ -4,7 +4,7 @@ import type { Effect } from "../../../../src/reference/server/protocol/protocol.
 import type { Json } from "../../../../src/reference/server/protocol/wire.js";
 import { RaftState } from "../../../../src/reference/server/raft/raft-state.js";
 import { loadCreateCore } from "../hunt/variants.js";
-import { SingleNode, raftConfig, replies, sentTo } from "./single-node.js";
+import { raftConfig, replies, SingleNode, sentTo } from "./single-node.js";
 
 function createNode(
   config: ReturnType<typeof raftConfig>,

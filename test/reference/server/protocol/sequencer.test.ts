@@ -1,10 +1,10 @@
 import { describe, expect, test } from "vitest";
 import type { Json } from "../../../../src/reference/server/protocol/wire.js";
 import {
-  SingleNode,
-  OK,
   effectKinds,
+  OK,
   replies,
+  SingleNode,
   sentMessages,
   sentTo,
   sequencerConfig,

@@ -4,11 +4,12 @@
  */
 
 export { leaderConfig, quorumConfig, raftConfig } from "../hunt/bug-simulations.js";
+
 import { createCore } from "../../../../src/reference/server/create-core.js";
 import type { Core, Effect } from "../../../../src/reference/server/protocol/protocol.js";
 import type {
-  GossipConfig,
   AbdConfig,
+  GossipConfig,
   Json,
   ProtocolConfig,
   Reply,

@@ -10,11 +10,11 @@ import type {
   Reply,
 } from "../../../../src/reference/server/protocol/wire.js";
 import {
-  SingleNode,
+  effectKinds,
   leaderConfig,
   OK,
-  effectKinds,
   replies,
+  SingleNode,
   sentMessages,
   sentTo,
 } from "./single-node.js";

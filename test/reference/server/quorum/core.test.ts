@@ -2,11 +2,11 @@ import { describe, expect, test } from "vitest";
 import type { Effect } from "../../../../src/reference/server/protocol/protocol.js";
 import type { Json } from "../../../../src/reference/server/protocol/wire.js";
 import {
-  SingleNode,
-  OK,
   effectKinds,
+  OK,
   quorumConfig,
   replies,
+  SingleNode,
   sentMessages,
   sentTo,
 } from "../protocol/single-node.js";
