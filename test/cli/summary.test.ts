@@ -232,7 +232,7 @@ test("a pass with many reasons for what was not tested folds them", () => {
   } as const;
   const verdict = { ...judged, verdicts: [...judged.verdicts, completed] };
   const lines = summarize({ history, verdict }).split("\n");
-  expect(lines.at(-1)).toBe("             a, b, c, d and e");
+  expect(lines.at(-1)).toBe("             also a, b, c, d and e");
 });
 
 test("a pass says that it had no fault, and which anomalies the test has allowed", async () => {
