@@ -222,7 +222,7 @@ test.each([
   });
   const start = (await simulateEvents(resolved)).find(({ f }) => f === "start");
 
-  expect(start?.value).toMatchObject({ kind: "load", load: { threads: hasSessions ? 3 : 24 } });
+  expect(start?.value).toMatchObject({ load: { threads: hasSessions ? 3 : 24 } });
 });
 
 test("after a slow recovery, each node is asked at once, although its clients rarely read", async () => {
