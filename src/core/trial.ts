@@ -283,6 +283,8 @@ function estimateAction(action: Action): number {
       return Math.min(action.limitMs ?? Infinity, USUAL_MS.takeover);
     case "await-recovery":
       return Math.min(action.limitMs ?? Infinity, USUAL_MS.recovery);
+    default:
+      return action satisfies never;
   }
 }
 

@@ -304,6 +304,8 @@ class ActionInterpreter {
         return this.#waitUnderLoad(this.#awaitKeys(action));
       case "await-recovery":
         return this.#takeTime(this.#recover(action));
+      default:
+        return action satisfies never;
     }
   }
 
