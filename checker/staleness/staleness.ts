@@ -157,7 +157,7 @@ function scoreStaleReads({ found, reads, compares, readBacks }: Tally): Row {
   const age = ageMs ? `, up to ${formatDuration(ageMs)} out of date` : "";
   detail =
     readBacks > 0
-      ? `under load ${formatNumber(among)} ${detail}, and ${formatNumber(readBacks)} afterwards${age}`
+      ? `under load ${formatNumber(among)} ${detail}, and ${formatNumber(readBacks)} after the trials${age}`
       : detail + age;
   return { detail, count: found.length, among, total: reads };
 }

@@ -296,12 +296,13 @@ export function explainTable({ columns, rows }: TrialTable, showsAvailable = tru
   const notes: string[] = [];
   if (columns.some(({ isRequired }) => !isRequired)) notes.push("* not required");
   if (rows.some(({ cells }) => cells.some(({ text }) => text === UNDECIDED.text))) {
-    notes.push("? the checks do not decide it for this trial");
+    notes.push("? the history proves neither yes nor no for this trial");
   }
-  if (showsAvailable && rows.some(({ available }) => /after|stop/.test(available))) {
-    notes.push(
-      'available: "after" gives the longest outage; "stop" is one that lasted until the fault ended',
-    );
+  if (showsAvailable && rows.some(({ available }) => available.includes("after"))) {
+    notes.push('"after" gives the longest outage');
+  }
+  if (showsAvailable && rows.some(({ available }) => available.includes("stop"))) {
+    notes.push('"stop" is an outage that lasted until the fault ended');
   }
   if (rows.some(({ name }) => name === WALK)) {
     notes.push("walk: many outages in a row, with few requests");

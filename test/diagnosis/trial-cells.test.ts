@@ -291,9 +291,9 @@ test("only the marks that a table has are explained", () => {
 
   expect(explain()).toBe("");
   expect(explain(fresh("valid", [0, 9], [0, 0]))).toMatchInlineSnapshot(
-    `"* not required; ? the checks do not decide it for this trial"`,
+    `"* not required; ? the history proves neither yes nor no for this trial"`,
   );
-  expect(explainTable(stopped)).toMatch(/^available: /);
+  expect(explainTable(stopped)).toMatch(/^"stop" is /);
   expect([explainTable(stopped, false), explainTable(withAvailability("yes"))]).toEqual(["", ""]);
 });
 

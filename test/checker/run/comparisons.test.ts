@@ -183,5 +183,5 @@ test("the scorecard and the explanation give the same time for the wait", () => 
 test("the scorecard tells stale reads under load from those of the final reads", () => {
   const stale = call("n2", "read", 1);
   const { row } = checkStaleness(toHistory(WRITES, stale, FINAL, stale, stale));
-  expect(row?.detail).toMatch(/^under load 1 of .*, and 2 afterwards, up to /);
+  expect(row?.detail).toMatch(/^under load 1 of .*, and 2 after the trials, up to /);
 });
