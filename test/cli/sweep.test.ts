@@ -49,12 +49,12 @@ longTest(
       "guaranteed",
     ]);
     expect(hideNumbers(recommendation.sentences.join(" "))).toMatchInlineSnapshot(
-      `"W=# (# followers and the leader) comes closest: it gives fresh reads and durable writes, but breaks another promise. A run was INVALID with W=#, W=#, W=#, W=# and W=#: it violated "linearizable". The settings did not get the same load: even without faults, the clients could send only # % of it with W=#, but # % with W=#. Lower --rate, or raise --concurrency. No fault was injected, so availability and lost writes were not put to the test: add --nemesis partition,kill. If you do not need that promise, say what you need, such as --expect fresh,durable."`,
+      `"W=# (# followers and the leader) comes closest: its runs had fresh reads and durable writes, but broke another promise. A run was INVALID with W=#, W=#, W=#, W=# and W=#: it violated "linearizable". The settings did not get the same load: even without faults, the clients could send only # % of it with W=#, but # % with W=#. Lower --rate, or raise --concurrency. No fault was injected, so availability and lost writes were not put to the test: add --nemesis partition,kill. If you do not need that promise, say what you need, such as --expect fresh,durable."`,
     );
     // Its reads are fresh, but a follower may show a write before the others have it.
     expect(recommendation.title).toMatchInlineSnapshot(`"No setting is valid"`);
     expect(recommendation.sentences[0]).toMatchInlineSnapshot(
-      `"W=5 (5 followers and the leader) comes closest: it gives fresh reads and durable writes, but breaks another promise."`,
+      `"W=5 (5 followers and the leader) comes closest: its runs had fresh reads and durable writes, but broke another promise."`,
     );
     expect(recommendation.sentences[1]).toMatch(/INVALID with .*W=5.*: it violated "linearizable"/);
     const links = [...page.matchAll(/<a href="(runs\/[^"]+)"><span class="verdict invalid"/g)];

@@ -154,7 +154,7 @@ function listNotes(summary: SweepSummary): readonly string[] {
     ...describeUnequalLoad(settings),
   ];
   if (finished < planned) notes.push(describeMissing(summary));
-  if (faults.length === 0) {
+  if (faults.length === 0 && finished > 0) {
     notes.push(
       "No fault was injected, so availability and lost writes were not put to the test: add --nemesis partition,kill.",
     );
@@ -226,6 +226,13 @@ function describeFinding(property: Property): string {
 
 /** Describes the properties that are expected of a setting and not guaranteed. */
 function describeRisks(setting: SettingSummary): string {
+  // If only another promise is broken, that is the reason, and not what could still go wrong.
+  const hasMetGoal =
+    countExpected(setting, "violated") + countExpected(setting, "not measured") === 0;
+  if (setting.invalid !== null && hasMetGoal) {
+    return `its runs had ${describeGoal(setting)}, but broke another promise`;
+  }
+
   const risks = expectedOf(setting).flatMap((property) => {
     const { name, state, detail, total } = property;
     if (state === "guaranteed" || state === "met") return [];
@@ -239,10 +246,7 @@ function describeRisks(setting: SettingSummary): string {
     return isCount ? describeFinding(property) : `${name} was violated`;
   });
 
-  const described = formatList(risks);
-  if (described !== "") return described;
-  if (setting.invalid === null) return "it is slower";
-  return `it gives ${describeGoal(setting)}, but breaks another promise`;
+  return formatList(risks) || "it is slower";
 }
 
 /**
