@@ -92,7 +92,10 @@ interface End {
   readonly weight: number;
   /** Its weight in a quick walk. */
   readonly quickWeight: number;
-  /** `limitMs` is the time in which the present nodes should serve. */
+  /**
+   * `limitMs` is the time in which the present nodes should serve. No action may send "read-latest",
+   * because `findStep` counts the steps by it.
+   */
   readonly actions: (step: Step, times: { holdMs: number; limitMs: number }) => Action[];
   readonly countsMessages?: true;
 }
