@@ -84,7 +84,7 @@ export interface Checker {
 
 /** What a checker of your own returns: a `CheckResult` whose other fields are optional. */
 export type CustomResult = Pick<CheckResult, "status" | "because"> &
-  Partial<Pick<CheckResult<unknown>, "checker" | "witness" | "details" | "role">>;
+  Partial<Pick<CheckResult, "checker" | "witness" | "details" | "role">>;
 
 /** What is expected of a history, and how much work the checkers may do. */
 export interface JudgeOptions {

@@ -39,7 +39,7 @@ const checkTransactions = (
   checkIsolation(fromOperations(history.operations, options.workload), options);
 
 /** Returns the input that `kvtest check` would pass to the report. */
-const toReportInput = (history: History, isolation: CheckResult<unknown>): ReportInput => ({
+const toReportInput = (history: History, isolation: CheckResult): ReportInput => ({
   config: null,
   history,
   title: "transactions.jsonl",

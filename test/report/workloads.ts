@@ -28,7 +28,7 @@ const createHistory = (all: readonly Call[]): History =>
     }),
   );
 
-const toReportInput = (history: History, result: CheckResult<unknown>): ReportInput => ({
+const toReportInput = (history: History, result: CheckResult): ReportInput => ({
   config: null,
   history,
   title: `${result.checker}.jsonl`,

@@ -29,10 +29,7 @@ const STEPS_MAX = 1e6;
 
 /** Properties that a planted bug can break, with their checkers. */
 const PROPERTY_CHECKS: {
-  readonly [property in HuntedProperty]: (
-    history: History,
-    replicas?: number,
-  ) => CheckResult<unknown>;
+  readonly [property in HuntedProperty]: (history: History, replicas?: number) => CheckResult;
 } = {
   linearizable: (history) => checkLinearizable(history, { stepsMax: STEPS_MAX }),
   regular: (history) => checkWeakRegister(history, "regular"),
@@ -73,7 +70,7 @@ export interface BugHunt {
 
 export interface HuntedSeed {
   readonly seed: number;
-  readonly verdict: CheckResult<unknown>;
+  readonly verdict: CheckResult;
   readonly events: readonly HistoryEvent[];
 }
 
