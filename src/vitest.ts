@@ -18,21 +18,28 @@ export {
 type NotPromise<T> =
   T extends Promise<unknown> ? "an await is missing, as in expect(await runTest(test))" : unknown;
 
+/** Makes it a type error to give the result of a run, a suite or a sweep to a matcher of histories. */
+type NotResult<T> = 0 extends 1 & T
+  ? unknown
+  : Awaited<T> extends { readonly page: unknown }
+    ? "this matcher needs a history: state what must hold in `expect` of the test, and use toBeValid"
+    : NotPromise<T>;
+
 /** The matchers that importing `kvtest/vitest` adds to `expect`. */
 export interface HistoryMatchers<R> {
   /**
-   * Expects a valid result of `runTest` or `runSuite`, or a history with what `kvtest check`
+   * Expects a valid result of a run, suite or sweep, or a history with what `kvtest check`
    * requires of its kind.
    */
   toBeValid(this: NotPromise<R>, options?: MatcherOptions): R;
   /** Expects a linearizable history. An unknown verdict fails, also with `.not`. */
-  toBeLinearizable(options?: MatcherOptions): R;
+  toBeLinearizable(this: NotResult<R>, options?: MatcherOptions): R;
   /** Expects that no read is provably stale. */
-  toHaveFreshReads(options?: MatcherOptions): R;
+  toHaveFreshReads(this: NotResult<R>, options?: MatcherOptions): R;
   /** Expects that the replicas agree in the end and have all acknowledged writes. */
-  toConverge(options?: MatcherOptions): R;
+  toConverge(this: NotResult<R>, options?: MatcherOptions): R;
   /** Expects a limit: "p99 < 50ms during partition", "stale reads < 1 %". */
-  toMeetLimit(limit: string): R;
+  toMeetLimit(this: NotResult<R>, limit: string): R;
 }
 
 declare module "vitest" {

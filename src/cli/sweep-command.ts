@@ -135,6 +135,7 @@ async function sweep(flags: Flags, args: readonly string[]): Promise<number> {
     signal: shutdown.signal,
     log,
     warn,
+    onNote: (note) => log(escapeInvisible(note)),
     follow: (round) => followRound(round, log),
     onRunsEnded: () => showStatus("writing the page"),
   }).finally(() => shutdown.release());

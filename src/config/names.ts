@@ -44,26 +44,28 @@ type Entries<Values, Prefix extends string = ""> = Values extends unknown
     }[keyof Values & string]
   : never;
 
-type InputsOf<Preset> = Preset extends { readonly options: infer Shape extends Options }
-  ? Inputs<Shape>
+type EntriesOf<Preset, Prefix extends string = ""> = Preset extends {
+  readonly options: infer Shape extends Options;
+}
+  ? Entries<Inputs<Shape>, Prefix>
   : never;
 
 type SharedEntries =
-  | Entries<InputsOf<(typeof workloads)[keyof typeof workloads]>, "workload.">
+  | EntriesOf<(typeof workloads)[keyof typeof workloads], "workload.">
   | {
       [Kind in keyof FaultSettings]: Entries<Inputs<FaultSettings[Kind]>, `${Kind}.`>;
     }[keyof FaultSettings];
 
 type FromEntries<All extends [string, unknown]> = { readonly [One in All as One[0]]?: One[1] };
 
-type SettingsByName = { reference: ReferenceSettings } & {
-  [Name in keyof KnownDatabases]: InputsOf<KnownDatabases[Name]>;
+type EntriesByDatabase = { reference: Entries<ReferenceSettings> } & {
+  [Name in keyof KnownDatabases]: EntriesOf<KnownDatabases[Name]>;
 };
 
 /**
  * What `set` takes for a database. The compiler knows the settings of kvtest's own databases. Those
  * of a definition are validated when the test begins.
  */
-export type SettingsOf<Name> = [Name] extends [keyof SettingsByName]
-  ? FromEntries<SharedEntries | Entries<SettingsByName[Name]>>
+export type SettingsOf<Name> = [Name] extends [keyof EntriesByDatabase]
+  ? FromEntries<SharedEntries | EntriesByDatabase[Name]>
   : FromEntries<SharedEntries> & { readonly [name: string]: unknown };

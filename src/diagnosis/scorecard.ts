@@ -20,7 +20,10 @@ import type { scoreSchema } from "./result-schemas.js";
 export const STALE = "stale reads";
 export const LOST = "lost writes";
 
-/** One row of the scorecard. */
+/**
+ * One row of the scorecard. `count` is the number of stale reads or lost writes, if it is known. Their
+ * share is `among / total`, which leaves out the reads that follow the trials.
+ */
 export type Score = Readonly<z.output<typeof scoreSchema>>;
 
 export type Scorecard = readonly Score[];

@@ -4,7 +4,6 @@
  * They do not depend on vitest, and also work with Jest and others that have `expect.extend`.
  */
 
-import { formatCount } from "../../checker/base/text.js";
 import { type CheckOptions, checkHistory, loadHistory } from "../../checker/check-history.js";
 import type { HistoryEvent } from "../../checker/history/event.js";
 import type { History } from "../../checker/history/operation.js";
@@ -17,6 +16,7 @@ import { formatFindings, listUndecided } from "../diagnosis/diagnosis-text.js";
 import { diagnose, type IllustratedViolation } from "../diagnosis/violations.js";
 import type { FinishedRun } from "../run/result.js";
 import type { SuiteResult } from "./suite.js";
+import type { SweepResult } from "./sweep.js";
 
 /**
  * Text in any supported format, events (`index`, `time` and `key` are optional), or a history of
@@ -53,6 +53,11 @@ function load(given: unknown, options: MatcherOptions): ReadHistory {
   if (given instanceof Promise) {
     throw new TypeError(
       "the matcher got a promise: an await is missing, as in expect(await runTest(test))",
+    );
+  }
+  if (isRunResult(given) || isSuiteResult(given) || isSweepResult(given)) {
+    throw new TypeError(
+      "this matcher needs a history: state what must hold in `expect` of the test, and use toBeValid",
     );
   }
   if (typeof given === "string" || isHistory(given)) return loadHistory(given, options);
@@ -150,15 +155,18 @@ const isRunResult = (given: unknown): given is FinishedRun =>
 const isSuiteResult = (given: unknown): given is SuiteResult =>
   typeof given === "object" && given !== null && "status" in given && "tests" in given;
 
+const isSweepResult = (given: unknown): given is SweepResult =>
+  typeof given === "object" && given !== null && "status" in given && "recommended" in given;
+
 /** The tests that did not pass, with their defects. */
 function describeSuite({ tests, interrupted, page }: SuiteResult): string {
   const others = tests.filter(({ outcome }) => outcome !== "pass");
   return [
-    `${tests.length - others.length} of ${formatCount(tests.length, "test")} passed${interrupted ? " before it was interrupted" : ""}`,
-    ...others.flatMap(({ name, because, details, command }) => [
+    `${tests.length - others.length} passed and ${others.length} did not${interrupted ? " before it was interrupted" : ""}`,
+    ...others.flatMap(({ name, because, dirs, command }) => [
       "",
       `${name}: ${because}`,
-      ...details,
+      ...dirs.slice(0, 1).map((dir) => `run: ${dir}`),
       `reproduce: ${command}`,
     ]),
     `page: ${page ?? "not written"}`,
@@ -173,14 +181,18 @@ interface Context {
 /** The matchers, for `expect.extend` of Jest. Importing `kvtest/vitest` adds them to vitest. */
 export const matchers = {
   /**
-   * Expects a valid result of `runTest` or `runSuite`, or a history with what `kvtest check`
+   * Expects a valid result of a run, suite or sweep, or a history with what `kvtest check`
    * requires: linearizable objects, serializable transactions, a constant total of accounts, ...
    */
   toBeValid(this: Context, given: unknown, options?: MatcherOptions): MatcherResult {
-    if (options !== undefined && (isRunResult(given) || isSuiteResult(given))) {
+    if (
+      options !== undefined &&
+      (isRunResult(given) || isSuiteResult(given) || isSweepResult(given))
+    ) {
       throw new TypeError("a run has been checked already, so toBeValid takes no options");
     }
 
+    if (isSweepResult(given)) return toResult(given, "the sweep is", "valid", this.isNot === true);
     if (isSuiteResult(given)) {
       return toResult(
         { ...given, because: describeSuite(given) },

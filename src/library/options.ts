@@ -1,5 +1,6 @@
 /** The options that the functions of the library share, and their validation for JavaScript. */
 
+import { invalidValue } from "../../checker/base/text.js";
 import { describeUnusedFields } from "../config/load.js";
 import { completeObserver, type ProgressObserver } from "../core/observer.js";
 import type { TestSource } from "../core/resolved-test.js";
@@ -25,11 +26,35 @@ export function requireKnownOptions<Given extends CallOptions>(
 ): void {
   const known = ["out", "signal", "observer", ...own];
   const unknown = Object.keys(options).filter((name) => !known.includes(name));
-  if (unknown.length > 0) {
-    throw new UsageError("invalid options:", [
-      `${unknown.join(", ")}: expected some of ${known.join(", ")}`,
-    ]);
+  const problems = unknown.map(
+    (name) => `${name}: unknown option (expected some of ${known.join(", ")})`,
+  );
+
+  const { signal, observer = {} } = options;
+  if (signal !== undefined && typeof signal.aborted !== "boolean") {
+    problems.push("signal: expected an AbortSignal, such as controller.signal");
   }
+  if (typeof observer !== "object") problems.push("observer: expected an object with methods");
+  if (problems.length > 0) throw new UsageError("invalid options:", problems);
+}
+
+/**
+ * On the command line, a plain number is seconds for some options and ms for others, so a program
+ * must say which it means.
+ * @throws UsageError if one of these options is a time without a unit
+ */
+export function requireUnits(options: object): void {
+  const problems = ["timeLimit", "timeout", "recoveryTimeout", "replicationDelay", "for"].flatMap(
+    (name) =>
+      [Reflect.get(options, name)]
+        .flat()
+        .map(String)
+        .filter((text) => /\d$/.test(text))
+        .map((text) =>
+          invalidValue(name, text, `expected a unit, as in "${text}s" or "${text}ms"`),
+        ),
+  );
+  if (problems.length > 0) throw new UsageError("invalid options:", problems);
 }
 
 /** @throws UsageError unless the test is an object */
@@ -41,8 +66,8 @@ export function requireObject(test: unknown): void {
 }
 
 /**
- * Returns an observer that also keeps each warning, because a library prints nothing. The first ones
- * are about the fields of these sources that have no effect.
+ * Returns an observer that also keeps warnings and notes, because a library prints nothing. The
+ * first ones are about the fields of these sources that have no effect.
  */
 export function collectWarnings(given: Observer | undefined, sources: readonly TestSource[] = []) {
   const warnings = new Set<string>();
@@ -50,8 +75,13 @@ export function collectWarnings(given: Observer | undefined, sources: readonly T
     warnings.add(text);
     given?.warning?.(text);
   };
+  // A note may say, for example, that the definition does not know a variable.
+  const note = (text: string): void => {
+    warnings.add(text);
+    given?.note?.(text);
+  };
   for (const text of sources.flatMap((source) => describeUnusedFields(source) ?? [])) {
     warning(text);
   }
-  return { observer: { ...completeObserver(given), warning }, warnings };
+  return { observer: { ...completeObserver(given), warning, note }, warnings };
 }

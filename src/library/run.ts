@@ -21,6 +21,7 @@ import {
   collectWarnings,
   requireKnownOptions,
   requireObject,
+  requireUnits,
 } from "./options.js";
 import { nameScores, type Scored } from "./scores.js";
 
@@ -66,7 +67,7 @@ export interface RunTestOptions extends CallOptions {
  * @param options where the run directory goes, and how the run is followed or stopped
  * @example
  * const result = await runTest({ database: "etcd", nemesis: ["partition"], timeLimit: "5s" });
- * expect(result.checks.fresh?.details.stale).toBe(0);
+ * expect([result.status, result.scores.fresh?.count]).toEqual(["valid", 0]);
  * @throws UsageError with all problems of the test or of this machine; an Error if the database does not start
  */
 export async function runTest<
@@ -76,8 +77,8 @@ export async function runTest<
 >(test: Test<F, Name, Faults>, options: RunTestOptions = {}): Promise<RunResult> {
   requireKnownOptions(options, ["failFast", "messages"]);
   requireObject(test);
-  // The names of the test are validated again, so their types no longer matter.
-  const resolved = await loadAndResolve(test as Test<string, string>);
+  requireUnits(test);
+  const resolved = await loadAndResolve(test);
   const { observer, warnings } = collectWarnings(options.observer, [resolved.loaded]);
   const run = await runInHarness(resolved, { ...options, observer });
   return { ...run, ...describeVerdict(run), warnings: [...warnings] };

@@ -1,11 +1,11 @@
 /** The library's form of `kvtest ci`. */
 
 import type { Validity } from "../../checker/verdict.js";
-import type { TestOutcome } from "../batch/ci/policy.js";
+import { listLogged } from "../batch/ci/policy.js";
 import type { TestResult } from "../batch/ci/run-tests.js";
 import { UsageError } from "../core/usage-error.js";
 import type { Duration } from "../option.js";
-import { type CallOptions, collectWarnings, requireKnownOptions } from "./options.js";
+import { type CallOptions, collectWarnings, requireKnownOptions, requireUnits } from "./options.js";
 import { nameScores, type Scored } from "./scores.js";
 
 /** The options of `kvtest ci`. */
@@ -31,12 +31,12 @@ export interface SuiteTestResult extends Scored {
   /** Its name in the suite. */
   readonly name: string;
   /** Whether its verdict is the one that the suite expects. */
-  readonly outcome: TestOutcome;
+  readonly outcome: "pass" | "fail" | "unknown";
   /** The reason for the outcome, for people. */
   readonly because: string;
   /** Whether it passed after an earlier attempt had not. */
   readonly flaky: boolean;
-  /** Its defects with their pictures, and the table of its trials, as lines. */
+  /** Its defects with their pictures, the table of its trials, and failures in logs, as lines. */
   readonly details: readonly string[];
   /** Its run directories, for `inspectRun`. The first has the worst verdict. */
   readonly dirs: readonly string[];
@@ -75,6 +75,7 @@ export async function runSuite(
   options: RunSuiteOptions = {},
 ): Promise<SuiteResult> {
   requireKnownOptions(options, ["only", "for", "runs", "jobs", "shard", "seed", "failFast"]);
+  requireUnits(options);
   if (typeof file !== "string") {
     throw new UsageError("invalid suite:", [
       `got a value of the type ${typeof file} (expected a path, such as "kvtest.config.yaml")`,
@@ -108,7 +109,7 @@ function describeTest({ name, outcome, because, flaky, attempts }: TestResult): 
     outcome,
     because,
     flaky,
-    details,
+    details: [...details, ...listLogged(attempts)],
     dirs,
     command,
     ...nameScores(outline?.scorecard ?? []),

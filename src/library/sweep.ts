@@ -1,7 +1,7 @@
 /** The library's form of `kvtest sweep`. */
 
 import { join } from "node:path";
-import { mapValues, omit, omitBy } from "es-toolkit";
+import { isUndefined, mapValues, omit, omitBy, pickBy } from "es-toolkit";
 import { invalidValue } from "../../checker/base/text.js";
 import type { Validity } from "../../checker/verdict.js";
 import type { DrawnKind } from "../../nemesis/schedule/draw-faults.js";
@@ -19,6 +19,7 @@ import {
   collectWarnings,
   requireKnownOptions,
   requireObject,
+  requireUnits,
 } from "./options.js";
 import { nameScores, type Scored } from "./scores.js";
 
@@ -85,11 +86,13 @@ export interface SweepResult {
   readonly settings: readonly SettingResult[];
   /**
    * The best setting that meets `expect`, by default that no acknowledged write is lost or missed.
-   * It is null unless the status is valid.
+   * Without `expect`, it must also keep the promises of the database. It is null unless the status is valid.
    */
   readonly recommended: SettingResult | null;
   /** Whether theory guarantees what is expected of that setting. Otherwise no violation was seen. */
   readonly isGuaranteed: boolean;
+  /** Whether the signal stopped the sweep. */
+  readonly interrupted: boolean;
   /** The folder of the sweep, which `kvtest sweep --resume` can continue. */
   readonly dir: string;
   /** The path of the page with the table and the charts. */
@@ -113,6 +116,7 @@ export async function runSweep<Name extends string = DatabaseName>(
 ): Promise<SweepResult> {
   requireKnownOptions(options, ["runs", "jobs"]);
   requireObject(sweep);
+  requireUnits({ ...sweep, ...sweep.compare });
   const { out = "runs", signal = new AbortController().signal, runs, jobs } = options;
   const { given, compared } = readSweep(sweep);
 
@@ -132,6 +136,7 @@ export async function runSweep<Name extends string = DatabaseName>(
     log,
     jobs: jobs === undefined ? null : requireInteger("--jobs", String(jobs), JOBS_MAX),
     warn: observer.warning,
+    onNote: observer.note,
     follow: () => ({ observer }),
   });
 
@@ -143,6 +148,7 @@ export async function runSweep<Name extends string = DatabaseName>(
     settings,
     recommended: status === "valid" ? settings[(setting ?? unproven)!]! : null,
     isGuaranteed: status === "valid" && setting !== null,
+    interrupted: signal.aborted,
     dir,
     page: join(dir, SWEEP_FILES.page),
     warnings: [...warnings],
@@ -182,9 +188,7 @@ function readSweep({
     return text.replaceAll(",", "+");
   };
   const writeAll = (single: Given = {}, several: Given = {}): Given => ({
-    ...mapValues(single, (value, name) =>
-      value === undefined ? undefined : write(String(name), value),
-    ),
+    ...mapValues(omitBy(single, isUndefined), (value, name) => write(String(name), value)),
     ...mapValues(several, (values, name) => {
       if (single[name] !== undefined) report(`${name}: is given both in compare and beside it`);
       if (Array.isArray(values) && values.length > 0) {
@@ -199,7 +203,7 @@ function readSweep({
     db: String(database),
     seed: seed?.toString(),
     ...writeAll(rest, omit(compared, ["set"])),
-    ...omitBy({ expect, simulate, allowUntested }, (value) => value === undefined),
+    ...omitBy({ expect, simulate, allowUntested }, isUndefined),
     set: writeAll(set, compared.set),
   };
   if (problems.length > 0) throw new UsageError("invalid sweep:", problems);
@@ -225,8 +229,9 @@ function describeSetting(row: SettingSummary, compared: GivenOptions, dir: strin
 function findValues(setting: Setting, compared: GivenOptions): Given {
   const flatten = ({ set, ...options }: GivenOptions): Given => ({ ...options, ...set });
   const lists = flatten(compared);
+  const single = pickBy(lists, (values) => [values].flat().length === 1);
   return mapValues(
-    flatten(toOptions(setting)),
+    { ...mapValues(single, formatValue), ...flatten(toOptions(setting)) },
     (text, name) => [lists[name]].flat().find((value) => formatValue(value) === text) ?? text,
   );
 }

@@ -130,6 +130,34 @@ test("a sweep from JavaScript is refused with all its mistakes", async () => {
   `);
 });
 
+test("a sweep that is stopped at once says so, and has every compared value", async () => {
+  const compare = { readQuorum: [2], writeQuorum: [2, 3] };
+  const result = await runSweep(
+    { ...STORE, compare },
+    { out: freshDir(), signal: AbortSignal.abort() },
+  );
+
+  expect(result).toMatchObject({ status: "unknown", interrupted: true, recommended: null });
+  expect(result.settings[1]!.values).toEqual({ readQuorum: 2, writeQuorum: 3 });
+  expect(result.because).not.toContain("--nemesis");
+  expect(() => expect(result).toBeValid()).toThrow(result.because);
+  // @ts-expect-error It is no history.
+  expect(() => expect(result).toHaveFreshReads()).toThrow("toBeValid");
+});
+
+test.each<() => Promise<unknown>>([
+  // @ts-expect-error
+  () => runTest({ ...STORE, timeLimit: 5000 }),
+  // @ts-expect-error
+  () => runSweep({ ...STORE, compare: { timeout: ["1s", 500] } }),
+  // @ts-expect-error
+  () => runSuite(writeSuite(), { for: 5 }),
+  // @ts-expect-error
+  () => runTest(STORE, { signal: new AbortController() }),
+])("what the compiler refuses is refused in JavaScript too (%#)", async (call) => {
+  await expect(call()).rejects.toThrow(UsageError);
+});
+
 test("the time of a generator needs a unit", () => {
   // @ts-expect-error A number has no unit.
   expect(() => gen.timeLimit(5, gen.once({ f: "read" }))).toThrow(RangeError);

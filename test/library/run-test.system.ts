@@ -27,7 +27,7 @@ async function runAsUser(fields: string): Promise<Pick<FinishedRun, "config" | "
   writeFileSync(
     join(dir, "main.mjs"),
     `import { etcd, runTest } from ${JSON.stringify(pathToFileURL(join(repoRoot, "dist/src/index.js")))};
-    const { config, warnings } = await runTest({ timeLimit: 1, rate: 50, concurrency: 3, seed: 1, ${fields} });
+    const { config, warnings } = await runTest({ timeLimit: "1s", rate: 50, concurrency: 3, seed: 1, ${fields} });
     console.log(JSON.stringify({ config, warnings }));`,
   );
   const { exitCode, stdout, stderr } = await kvtestAsUser([], dir, { main: "main.mjs" });

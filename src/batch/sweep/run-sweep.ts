@@ -2,7 +2,6 @@
 
 import { join } from "node:path";
 import { formatCount } from "../../../checker/base/text.js";
-import { escapeInvisible } from "../../diagnosis/format.js";
 import { writeFileAtomically, writeJson } from "../../directory/create-run.js";
 import { updateIndex, updateIndexAbove } from "../../directory/update-index.js";
 import { requireLinux } from "../../harness/requirements.js";
@@ -61,6 +60,8 @@ interface SweepControls {
   readonly jobs: number | null;
   readonly signal: AbortSignal;
   readonly log: (line: string) => void;
+  /** Gets each note about the programs and the settings once. */
+  readonly onNote: (text: string) => void;
   readonly warn: (text: string) => void;
   /** Returns what follows the progress of a round. */
   readonly follow: (round: Round) => Pick<RunTasksOptions, "observer" | "onRunning" | "onEnd">;
@@ -70,7 +71,7 @@ interface SweepControls {
 
 /** @throws UsageError if this machine cannot run the tests, or one turns out to have a mistake */
 export async function runPreparedSweep(prepared: PreparedSweep, controls: SweepControls) {
-  const { out, resume, signal, log, warn } = controls;
+  const { out, resume, signal, onNote, warn } = controls;
   requireLinux(prepared.tests.map(({ resolved }) => resolved));
   const { dir, plan } =
     "id" in prepared.plan ? { dir: resume!, plan: prepared.plan } : createSweep(out, prepared.plan);
@@ -84,7 +85,6 @@ export async function runPreparedSweep(prepared: PreparedSweep, controls: SweepC
     mayRepeat: prepared.mayRepeat,
     databases: prepared.databases,
   };
-  const onNote = (note: string): void => log(escapeInvisible(note));
   const report = await withRunner({ label: dir, signal, onNote }, (runner) =>
     runAll(plan, prepared.tests, { ...control, runner }),
   );
