@@ -101,13 +101,16 @@ oneIn(6).each([
   expect(terminal).toMatch(/^ +stale +lost\nsetting +linearizable +reads +writes +converges /m);
 
   const violated: string[] = [];
-  for (const [setting, { properties }] of settings.entries()) {
+  for (const [setting, { properties, walks }] of settings.entries()) {
     const commands = [setting, plan.refutes!.indexOf(setting)].map((index) =>
       formatTaskCommand(plan, { setting: index, repeat: 0 }).replace("npx kvtest ", ""),
     );
     const command = commands.join("\n");
     const walked = JSON.parse(await kvtest(`${commands[1]} --json`)) as { scorecard: Scorecard };
-    const scorecard = joinScorecards([await compareOutputs(commands[0]!), walked.scorecard]);
+    const measured = await compareOutputs(commands[0]!);
+    // A setting that misses the goal and has no "yes" left gets no walks.
+    const isWalked = walks !== "left out";
+    const scorecard = joinScorecards(isWalked ? [measured, walked.scorecard] : [measured]);
     const cells = table[setting]!.slice(1, 5);
     expect(page).toContain(` ${cells.join(" ")} `);
 
@@ -116,7 +119,10 @@ oneIn(6).each([
       expect(properties[i], command).toMatchObject(score);
       if (name === "stale reads" && among > 0) {
         expect(Number.parseFloat(cells[i]!), command).toBeCloseTo((100 * among) / total, 0);
-      } else expect(cells[i], command).toBe(answer);
+      } else {
+        const mark = !isWalked && status === "valid" ? " so far" : "";
+        expect(cells[i], command).toBe(answer + mark);
+      }
       if (status === "invalid") violated.push(name);
     }
   }

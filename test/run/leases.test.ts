@@ -112,7 +112,7 @@ oneIn(3).each<[LibraryBug | ServerBug, RegExp]>([
   ["tells half a lease late", /had not yet reported/],
   [
     "counts the lease from the reply",
-    /\d overlapping.* the delay "late replies to one client" \(client 1 hit\)/,
+    /\d overlapping.* the delay in the trial "late replies to one client" \(client 1 hit\)/,
   ],
   ["releases the lease of another", /still held it/],
   ["only pretends to renew", /still held it/],
