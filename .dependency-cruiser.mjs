@@ -77,7 +77,7 @@ export default {
       { path: within(SERVER), pathNot: within(...CORES) },
     ),
     forbid(
-      "only runTest starts a run",
+      "only the harness starts a run",
       { pathNot: within("src/harness/run-test") },
       { path: within("src/run/run") },
     ),

@@ -8,7 +8,7 @@ import { NodeStartError } from "./cluster/node.js";
 import { isForeignCode } from "./core/foreign-code.js";
 import type { PickTrial } from "./core/trial.js";
 import { isUsageError } from "./core/usage-error.js";
-import { runTest } from "./harness/run-test.js";
+import { runResolvedTest } from "./harness/run-test.js";
 import {
   type CallerFunctions,
   type JobOutcome,
@@ -90,7 +90,7 @@ async function work(
   let result;
   if (evaluation === undefined) {
     const picking = picksTrials && { pickTrial };
-    result = await runTest(resolved, { ...options, ...control, ...picking });
+    result = await runResolvedTest(resolved, { ...options, ...control, ...picking });
   } else {
     const { evaluateTest } = await import("./batch/evaluations.js");
     const runOptions = options && { ...options, ...control, keeper };

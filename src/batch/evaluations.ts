@@ -8,7 +8,7 @@ import { hideSecrets } from "../core/secrets.js";
 import { readHistoryFile } from "../directory/history-file.js";
 import { findHistory, readConfig } from "../directory/run-directory.js";
 import type { RunControls } from "../harness/run-controls.js";
-import { runTest } from "../harness/run-test.js";
+import { runResolvedTest } from "../harness/run-test.js";
 import type { FinishedRun, JudgedHistory } from "../run/result.js";
 import { summarizeOutcome } from "./campaign/run-outcome.js";
 import { measureRun } from "./sweep/figures.js";
@@ -69,7 +69,9 @@ export async function evaluateTest(
   const { evaluate, checkers } = EVALUATIONS[name as EvaluationName];
   if (options === null) {
     const before = process.cpuUsage();
-    const result = evaluate(await runTest(resolved, { out: null, informational: checkers }));
+    const result = evaluate(
+      await runResolvedTest(resolved, { out: null, informational: checkers }),
+    );
     const { user, system } = process.cpuUsage(before);
     return { result, error: null, dir: null, costMs: (user + system) / 1000 };
   }
@@ -84,7 +86,7 @@ export async function evaluateTest(
     },
   };
 
-  const ended = await runTest(resolved, { ...options, observer });
+  const ended = await runResolvedTest(resolved, { ...options, observer });
   const { dir, interrupted, verdict } = ended;
   if (interrupted && judgeWithoutLimits(verdict) !== "invalid") {
     rmSync(dir, { recursive: true, force: true });

@@ -133,12 +133,12 @@ export class Runner {
     this.#guardian = new Guardian(options.label);
   }
 
-  /** Does what `runTest` does, in a worker. */
+  /** Does what `runResolvedTest` does, in a worker. */
   run(
     test: ResolvedTest,
     { signal, observer, pickTrial, ...options }: RunControls,
   ): Promise<FinishedRun> {
-    // A job without an evaluation returns the result of `runTest`.
+    // A job without an evaluation returns the result of `runResolvedTest`.
     const send = (watching: RunObserver) =>
       this.#send(
         test,

@@ -13,6 +13,7 @@ import { scoreVerdict } from "../diagnosis/scorecard.js";
 import type { Diagnosis } from "../diagnosis/violations.js";
 import { describeFailure, exitCodeOf, warn } from "./exit.js";
 import { filterHelp } from "./given-options.js";
+import { showStatus } from "./status.js";
 import { formatSummary } from "./summary.js";
 import { readTerminalStyle } from "./verdict-text.js";
 
@@ -107,7 +108,8 @@ async function check(path: string, flags: CheckFlags): Promise<void> {
  * the exit code still reports the violation.
  */
 async function writePage(file: string, path: string, result: CheckedPath): Promise<void> {
-  const { writeReport } = await import("./write-report.js");
+  showStatus(`writing ${file}`);
+  const { writeReport } = await import("../library/write-report.js");
   try {
     await writeReport(file, path, result);
   } catch (error) {

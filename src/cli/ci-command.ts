@@ -11,7 +11,7 @@ import { basename, dirname, resolve } from "node:path";
 import { Command } from "commander";
 import { formatAnnotations, formatSummary } from "../batch/ci/github.js";
 import { formatJunit } from "../batch/ci/junit.js";
-import { type EndedSuite, runSelectedSuite } from "../batch/ci/run-suite.js";
+import type { EndedSuite } from "../batch/ci/run-suite.js";
 import { describeFailure, type TestResult } from "../batch/ci/run-tests.js";
 import {
   listWantedTrials,
@@ -23,8 +23,9 @@ import { findSuiteFile, SUITE_FILES } from "../config/read-file.js";
 import { recordInput, requireNoInput } from "../core/inputs.js";
 import { writeOutput } from "../directory/create-run.js";
 import { describeRunError } from "../harness/worker.js";
+import { runSuite } from "../library/suite.js";
 import { formatShrunk, formatSuiteNotes, formatTestResult } from "./ci-text.js";
-import { EXIT, exitCodeOf, warn } from "./exit.js";
+import { EXIT, exitCodeOf } from "./exit.js";
 import { allowOnly } from "./given-options.js";
 import { ProgressLine } from "./progress-line.js";
 import { describeReruns, describeTrials } from "./progress-text.js";
@@ -128,15 +129,17 @@ async function runCi(path: string | undefined, flags: Flags, ended: TestResult[]
   const progressLine = new ProgressLine(quiet, flags.verbose);
 
   try {
-    const outcome = await runSelectedSuite(selection, {
-      failFast: flags.failFast === true,
-      out: flags.out,
+    const { out, failFast } = flags;
+    const options = {
+      out,
+      failFast,
       signal: shutdown.signal,
-      warn,
+      observer: progressLine.observe(shutdown),
+    };
+    const outcome = await runSuite(selection, options, {
       // If kvtest is killed, the JUnit file must not still show an earlier pass.
       onChange: ({ results, remainingTrials }) => writeJunit(results, file, flags, remainingTrials),
       onProgress: (progress) => progressLine.summarize(describeTrials(progress)),
-      runObserver: progressLine.observe(shutdown),
       observer: {
         begin: (test, index, attempt) => {
           progressLine.summarize(null);

@@ -5,7 +5,7 @@
 
 import { type Command, Help, type Option } from "commander";
 import { toKebabCase } from "../../checker/base/text.js";
-import { describeUnusedFields } from "../config/load.js";
+import { reportUnusedFields } from "../config/load.js";
 import type { TestSource } from "../core/resolved-test.js";
 import { UsageError, warn } from "./exit.js";
 import { OUTSIDE } from "./inside-container.js";
@@ -131,9 +131,8 @@ export async function addProjectDatabase(command: Command): Promise<readonly str
 
 /** Says which fields of a suite have no effect on a command that tests its database. */
 export function warnOfUnusedFields(loaded: TestSource): void {
-  const warning = describeUnusedFields(loaded);
   // Outside of the container, this has been printed already.
-  if (warning !== null && OUTSIDE === null) warn(warning);
+  if (OUTSIDE === null) reportUnusedFields(loaded, warn);
 }
 
 /**

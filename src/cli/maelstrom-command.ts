@@ -14,7 +14,7 @@ import type { ResolvedTest, TestSource } from "../core/resolved-test.js";
 import type { TestSpec } from "../core/test-spec.js";
 import { escapeInvisible } from "../diagnosis/format.js";
 import { RUN_FILES } from "../directory/files.js";
-import { runTest } from "../harness/run-test.js";
+import { runResolvedTest } from "../harness/run-test.js";
 import { describeMissed, findTargets, type Measurements } from "../maelstrom/challenges.js";
 import { type ClusterObserver, MaelstromCluster } from "../maelstrom/cluster.js";
 import {
@@ -197,7 +197,7 @@ async function runOnce(
 
     let countMessages = (): number => 0;
     let messagesPerOperation: number | null = null;
-    const finished = await runTest(resolved, {
+    const finished = await runResolvedTest(resolved, {
       out: flags.out,
       command: repeatCommand(resolved.test.seed),
       signal: shutdown.signal,

@@ -13,12 +13,13 @@ import {
   updateIndex,
   updateIndexAbove,
 } from "../directory/update-index.js";
+import { inspectRun } from "../library/run.js";
+import { writeReport } from "../library/write-report.js";
 import { UsageError, warn } from "./exit.js";
 import { allowOnly } from "./given-options.js";
 import { openReport } from "./open-report.js";
 import { showStatus } from "./status.js";
 import { paint, readTerminalStyle, type Style } from "./verdict-text.js";
-import { writeReport } from "./write-report.js";
 
 interface Flags {
   readonly out?: string;
@@ -74,12 +75,21 @@ async function checkAndWriteReport(path = join("runs", "latest"), flags: Flags):
     ]);
   }
 
-  const result = await checkPath(path, { verbose: true }, warn);
   const isRun = path !== "-" && isDirectory(path);
   const file = flags.out ?? (isRun ? join(path, RUN_FILES.report) : `${path}.html`);
-  await writeReport(file, path, result);
+  await writePage(file, path);
   if (isRun && flags.out === undefined) updateIndexAbove(path, { warning: warn });
   return file;
+}
+
+async function writePage(page: string, path: string): Promise<void> {
+  showStatus(`checking and drawing ${path === "-" ? "standard input" : path}`);
+  if (existsSync(join(path, RUN_FILES.config))) {
+    const { warnings } = await inspectRun(path, { page });
+    for (const warning of warnings) warn(warning);
+  } else {
+    await writeReport(page, path, await checkPath(path, { verbose: true }, warn));
+  }
 }
 
 const isDirectoryOfRuns = (path: string): boolean =>
@@ -95,13 +105,8 @@ async function writeMissingReports(out: string, flags: Flags): Promise<string> {
   }
   for (const { id } of listEntries(out).filter(({ hasPage }) => !hasPage)) {
     const dir = join(out, id);
-    showStatus(`checking ${dir}`);
     try {
-      await writeReport(
-        join(dir, RUN_FILES.report),
-        dir,
-        await checkPath(dir, { verbose: true }, warn),
-      );
+      await writePage(join(dir, RUN_FILES.report), dir);
     } catch (error) {
       if (!isUsageError(error)) throw error;
       warn(`${dir} has no report: ${error.message}`);

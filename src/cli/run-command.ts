@@ -13,10 +13,10 @@ import type { ResolvedTest } from "../core/resolved-test.js";
 import { HIDDEN } from "../core/secrets.js";
 import { chooseCommand, type TestSpec } from "../core/test-spec.js";
 import { describeSubject } from "../diagnosis/describe.js";
-import { scoreVerdict } from "../diagnosis/scorecard.js";
 import { RUN_FILES } from "../directory/archive.js";
 import { readVerdict } from "../directory/run-directory.js";
-import { formatLikeCommand, runTest } from "../harness/run-test.js";
+import { formatLikeCommand } from "../harness/run-test.js";
+import { type RunResult, runTest } from "../library/run.js";
 import type { GivenOptions } from "../option.js";
 import type { FinishedRun } from "../run/result.js";
 import { exitCodeOf, UsageError } from "./exit.js";
@@ -183,8 +183,8 @@ async function runOnce(flags: Flags, args: readonly string[]): Promise<number> {
     process.stdout.write(
       flags.json === true ? formatJson(result) : formatResult(result, flags.verbose === true),
     );
-    if (flags.open === true) await openReport(join(result.dir, RUN_FILES.report));
-    return exitCodeOf(result.verdict.status);
+    if (flags.open === true) await openReport(result.page);
+    return exitCodeOf(result.status);
   } catch (error) {
     throw error instanceof NodeStartError
       ? new UsageError(`${test.database.name} cannot be tested:`, [error.message])
@@ -227,7 +227,7 @@ function formatResult(result: FinishedRun, isVerbose: boolean): string {
   ].join("\n");
 }
 
-function formatJson(result: FinishedRun): string {
+function formatJson(result: RunResult & FinishedRun): string {
   const { dir, config, verdict, violations, table, logs, interrupted } = result;
   const json = {
     dir,
@@ -236,7 +236,7 @@ function formatJson(result: FinishedRun): string {
     interrupted,
     subject: describeSubject(config, verdict),
     ...verdict,
-    scorecard: scoreVerdict(verdict),
+    scorecard: result.scorecard,
     violations: violations.map(({ violation }) => violation),
     table,
     logs,

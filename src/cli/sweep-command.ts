@@ -20,7 +20,7 @@ import {
 } from "../batch/sweep/plan-sweep.js";
 import type { SweepReport } from "../batch/sweep/recommendation.js";
 import { listPrograms, PROGRAM_OPTIONS, readSweep } from "../batch/sweep/resume-sweep.js";
-import { type FinishedFigures, type Round, runPreparedSweep } from "../batch/sweep/run-sweep.js";
+import type { FinishedFigures, Round } from "../batch/sweep/run-sweep.js";
 import type { RunTasksOptions } from "../batch/sweep/run-tasks.js";
 import { formatSetting, formatSettingShort, SWEPT_OPTIONS } from "../batch/sweep/settings.js";
 import {
@@ -34,6 +34,7 @@ import { describeSweep, formatRow, formatSweepTable } from "../batch/sweep/sweep
 import { quoteArgument } from "../core/quote-argument.js";
 import { hideInOptions } from "../core/secrets.js";
 import { escapeInvisible } from "../diagnosis/format.js";
+import { runSweep } from "../library/sweep.js";
 import { EXIT, exitCodeOf, warn } from "./exit.js";
 import { addProjectDatabase, allowOnly, warnOfUnusedFields } from "./given-options.js";
 import { ProgressLine } from "./progress-line.js";
@@ -106,8 +107,8 @@ Exit codes: 0 a setting is recommended, 1 no setting meets the expectation,
 }
 
 async function sweep(flags: Flags, args: readonly string[]): Promise<number> {
-  const givenJobs =
-    flags.jobs === undefined ? null : requireInteger("--jobs", flags.jobs, JOBS_MAX);
+  const jobs =
+    flags.jobs === undefined ? undefined : requireInteger("--jobs", flags.jobs, JOBS_MAX);
   const quiet = flags.quiet === true || flags.json === true;
   const log = (line: string): void => {
     if (!quiet) process.stderr.write(`${line}\n`);
@@ -128,14 +129,10 @@ async function sweep(flags: Flags, args: readonly string[]): Promise<number> {
   const shutdown = handleShutdown((name) =>
     log(`\n${name}: stopping the runs in progress (repeat to exit immediately)`),
   );
-  const { dir, plan, report } = await runPreparedSweep(prepared, {
-    out: flags.out,
+  const observer = { warning: warn, note: (note: string) => log(escapeInvisible(note)) };
+  const options = { out: flags.out, jobs, signal: shutdown.signal, observer };
+  const { status, dir, plan, report } = await runSweep(prepared, options, {
     resume: flags.resume,
-    jobs: givenJobs,
-    signal: shutdown.signal,
-    log,
-    warn,
-    onNote: (note) => log(escapeInvisible(note)),
     follow: (round) => followRound(round, log),
     onRunsEnded: () => showStatus("writing the page"),
   }).finally(() => shutdown.release());
@@ -143,7 +140,7 @@ async function sweep(flags: Flags, args: readonly string[]): Promise<number> {
   process.stdout.write(
     `${flags.json === true ? JSON.stringify({ dir, ...report }) : formatResult(dir, plan, report)}\n`,
   );
-  return exitCodeOf(report.recommendation.status);
+  return exitCodeOf(status);
 }
 
 function formatResult(dir: string, plan: SweepPlan, report: SweepReport): string {

@@ -250,10 +250,15 @@ async function loadFile(
   };
 }
 
-/** Says which fields of a suite have no effect on a test of its database, or null if all have. */
-export function describeUnusedFields({ origin, unusedFields = [] }: TestSource): string | null {
-  if (unusedFields.length === 0) return null;
-  return `this command ignores ${formatList(unusedFields)} in ${String(origin?.database)} (kvtest ci does not)`;
+/** Says which fields of a suite have no effect on a test of its database, if there are any. */
+export function reportUnusedFields(
+  { origin, unusedFields = [] }: TestSource,
+  warn: (text: string) => void,
+): void {
+  if (unusedFields.length === 0) return;
+  warn(
+    `this command ignores ${formatList(unusedFields)} in ${String(origin?.database)} (kvtest ci does not)`,
+  );
 }
 
 /** Runs, sweeps and campaigns choose their own faults, seeds and machines. */

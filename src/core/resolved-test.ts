@@ -1,6 +1,7 @@
 /**
- * A test has three forms. `Test` is what the user gave, `TestSpec` is its data with every default
- * filled in, and `ResolvedTest` is that data with its code.
+ * Within kvtest a test has three forms. `TestSource` is what the user gave, whether as flags, as YAML
+ * or as a `Test` in a program. `TestSpec` is its data with every default filled in, and `ResolvedTest`
+ * is that data with its code.
  */
 
 import type { Checker } from "../../checker/judge.js";

@@ -4,7 +4,7 @@ import type { RunObserver } from "../core/observer.js";
 import type { PickTrial } from "../core/trial.js";
 import type { RunOptions } from "../run/run-options.js";
 
-/** How `runTest` runs a test. None of this changes what is tested. */
+/** How `runResolvedTest` runs a test. None of this changes what is tested. */
 export interface RunControls
   extends Pick<
     RunOptions,

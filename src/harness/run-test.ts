@@ -5,16 +5,12 @@ import { collectCommands } from "../cluster/commands.js";
 import { describeClock, openHosts } from "../cluster/open-hosts.js";
 import { HAS_PRIVATE_NETWORK, type Obstacle } from "../cluster/private-network.js";
 import { createPlan } from "../config/choose-plan.js";
-import { loadTest } from "../config/load.js";
-import { formatOptions, HOST_OPTIONS, withOptions } from "../config/options.js";
+import { formatOptions, HOST_OPTIONS } from "../config/options.js";
 import { needsUserCode } from "../config/recorded.js";
-import { resolveTest } from "../config/resolve-test.js";
-import type { Test } from "../config/test.js";
 import { completeObserver, type RunObserver } from "../core/observer.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import { hideInMessage } from "../core/secrets.js";
-import { requireValue } from "../core/usage-error.js";
 import { readOptions } from "../option.js";
 import type { FinishedRun, JudgedHistory } from "../run/result.js";
 import { keepProof } from "./keep-proof.js";
@@ -32,19 +28,18 @@ export interface InMemoryOptions extends Pick<CheckOptions, "informational"> {
  * Runs a test to its verdict. `library/run.ts` describes this for users.
  * @throws UsageError with all problems of the test or of this machine; NodeStartError
  */
-export function runTest<F extends string = never>(
-  test: Test<F, string> | ResolvedTest,
+export function runResolvedTest(
+  resolved: ResolvedTest,
   options?: RunControls,
 ): Promise<FinishedRun>;
-export function runTest<F extends string = never>(
-  test: Test<F, string> | ResolvedTest,
+export function runResolvedTest(
+  resolved: ResolvedTest,
   options: InMemoryOptions,
 ): Promise<JudgedHistory>;
-export async function runTest(
-  test: Test<string, string> | ResolvedTest,
+export async function runResolvedTest(
+  resolved: ResolvedTest,
   options: RunControls | InMemoryOptions = {},
 ): Promise<FinishedRun | JudgedHistory> {
-  const resolved = "loaded" in test ? test : await loadAndResolve(test);
   if (options.out === null) {
     const { runInMemory } = await loadRunner();
     return runInMemory(
@@ -159,18 +154,8 @@ async function runWithDirectory(
  */
 const loadRunner = () => import("../run/run.js");
 
-/** @throws UsageError with all problems of the test */
-export async function loadAndResolve(test: Test<string, string>): Promise<ResolvedTest> {
-  const loaded = await loadTest(test, ".");
-  const seed = process.env[SEED_VARIABLE];
-  const resolved = loaded.ok
-    ? resolveTest(seed === undefined ? loaded.value : withOptions(loaded.value, { seed }))
-    : loaded;
-  return requireValue(resolved, "invalid test:");
-}
-
 /** Replaces the seed of every test that a program runs. */
-const SEED_VARIABLE = "KVTEST_SEED";
+export const SEED_VARIABLE = "KVTEST_SEED";
 
 /** Whether the command line can load the test. It cannot load code that no file exports. */
 const isLoadable = ({ test, loaded }: ResolvedTest): boolean =>

@@ -27,7 +27,7 @@ export interface WorkerJob {
   readonly test: ReturnType<typeof packTest>;
   /** The options of the run, or null if it is simulated in memory. */
   readonly options: Omit<RunControls, keyof Controls> | null;
-  /** What is computed from the run and returned. Default: the result of `runTest`. */
+  /** What is computed from the run and returned. Default: the result of `runResolvedTest`. */
   readonly evaluation?: string;
   /**
    * The run takes over the cluster of the last job with this number, and leaves it running unless it

@@ -1,9 +1,7 @@
 /** The options that the functions of the library share, and their validation for JavaScript. */
 
 import { invalidValue } from "../../checker/base/text.js";
-import { describeUnusedFields } from "../config/load.js";
 import { completeObserver, type ProgressObserver } from "../core/observer.js";
-import type { TestSource } from "../core/resolved-test.js";
 import { UsageError } from "../core/usage-error.js";
 
 /** Follows a run. Every method is optional. */
@@ -65,11 +63,8 @@ export function requireObject(test: unknown): void {
   ]);
 }
 
-/**
- * Returns an observer that also keeps warnings and notes, because a library prints nothing. The
- * first ones are about the fields of these sources that have no effect.
- */
-export function collectWarnings(given: Observer | undefined, sources: readonly TestSource[] = []) {
+/** Returns an observer that also keeps warnings and notes, because a library prints nothing. */
+export function collectWarnings(given: Observer | undefined) {
   const warnings = new Set<string>();
   const warning = (text: string): void => {
     warnings.add(text);
@@ -80,8 +75,5 @@ export function collectWarnings(given: Observer | undefined, sources: readonly T
     warnings.add(text);
     given?.note?.(text);
   };
-  for (const text of sources.flatMap((source) => describeUnusedFields(source) ?? [])) {
-    warning(text);
-  }
   return { observer: { ...completeObserver(given), warning, note }, warnings };
 }

@@ -5,8 +5,12 @@ import { type NamedResults, nameResults } from "../../checker/checks.js";
 import type { History } from "../../checker/history/operation.js";
 import type { RunVerdict } from "../../checker/judge.js";
 import type { Validity } from "../../checker/verdict.js";
+import { loadTest, reportUnusedFields } from "../config/load.js";
 import type { DatabaseName } from "../config/names.js";
+import { withOptions } from "../config/options.js";
+import { resolveTest } from "../config/resolve-test.js";
 import type { Test } from "../config/test.js";
+import type { ResolvedTest } from "../core/resolved-test.js";
 import type { RunConfig } from "../core/test-spec.js";
 import { requireValue } from "../core/usage-error.js";
 import { addFindings } from "../diagnosis/diagnosis-text.js";
@@ -14,7 +18,8 @@ import { scoreVerdict } from "../diagnosis/scorecard.js";
 import { type Diagnosis, diagnose } from "../diagnosis/violations.js";
 import { RUN_FILES } from "../directory/files.js";
 import { readConfig, readMessages } from "../directory/run-directory.js";
-import { loadAndResolve, runTest as runInHarness } from "../harness/run-test.js";
+import type { RunControls } from "../harness/run-controls.js";
+import { runResolvedTest, SEED_VARIABLE } from "../harness/run-test.js";
 import type { FinishedRun } from "../run/result.js";
 import {
   type CallOptions,
@@ -70,18 +75,37 @@ export interface RunTestOptions extends CallOptions {
  * expect([result.status, result.scores.fresh?.count]).toEqual(["valid", 0]);
  * @throws UsageError with all problems of the test or of this machine; an Error if the database does not start
  */
-export async function runTest<
+export function runTest<
   F extends string = never,
   Name extends string = DatabaseName,
   Faults extends string = string,
->(test: Test<F, Name, Faults>, options: RunTestOptions = {}): Promise<RunResult> {
-  requireKnownOptions(options, ["failFast", "messages"]);
+>(test: Test<F, Name, Faults>, options?: RunTestOptions): Promise<RunResult>;
+/** @internal The command line has resolved its flags, or the test of `--like`. */
+export function runTest(test: ResolvedTest, options: RunControls): Promise<RunResult & FinishedRun>;
+export async function runTest(
+  test: Test<string, string> | ResolvedTest,
+  options: RunTestOptions = {},
+): Promise<RunResult> {
   requireObject(test);
-  requireUnits(test);
-  const resolved = await loadAndResolve(test);
-  const { observer, warnings } = collectWarnings(options.observer, [resolved.loaded]);
-  const run = await runInHarness(resolved, { ...options, observer });
+  const { observer, warnings } = collectWarnings(options.observer);
+  const resolved = "loaded" in test ? test : await readTest(test, options, observer.warning);
+  const run = await runResolvedTest(resolved, { ...options, observer });
   return { ...run, ...describeVerdict(run), warnings: [...warnings] };
+}
+
+/** @throws UsageError with all problems of the test */
+async function readTest(
+  test: Test<string, string>,
+  options: RunTestOptions,
+  warn: (text: string) => void,
+): Promise<ResolvedTest> {
+  requireKnownOptions(options, ["failFast", "messages"]);
+  requireUnits(test);
+  const loaded = requireValue(await loadTest(test, "."), "invalid test:");
+  reportUnusedFields(loaded, warn);
+
+  const seed = process.env[SEED_VARIABLE];
+  return requireValue(resolveTest(withOptions(loaded, { seed })), "invalid test:");
 }
 
 /** The result of `inspectRun`. */
@@ -93,25 +117,36 @@ export interface InspectedRun extends CheckedRun {
 }
 
 /**
- * Reads a run directory and checks its history again, as `kvtest report` does. It writes nothing and
- * executes no code, so checkers of your own are unknown.
+ * Reads a run directory and checks its history again, as `kvtest report` does. It executes no
+ * code, so checkers of your own are unknown.
  *
  * @param dir the directory of one run, such as `dir` of a `RunResult`. Default: "runs/latest".
+ * @param options `page` is a file that gets a new report. By default nothing is written.
  * @example
  * const { violations } = await inspectRun("runs/latest");
  * @throws UsageError if that is no run directory, or its files are invalid
  */
-export async function inspectRun(dir: string = join("runs", "latest")): Promise<InspectedRun> {
-  const config = requireValue(readConfig(dir), `${dir} is not the directory of a run:`);
+export async function inspectRun(
+  dir: string = join("runs", "latest"),
+  options: { readonly page?: string } = {},
+): Promise<InspectedRun> {
   const warnings: string[] = [];
   // Every file with a definition imports the library, and most read no runs.
   const { checkPath } = await import("../check/check-path.js");
   const checked = await checkPath(dir, { verbose: true }, (text) => warnings.push(text));
+  const config =
+    checked.config ?? requireValue(readConfig(dir), `${dir} is not the directory of a run:`);
 
-  const { violations, table } = diagnose({ ...checked, messages: readMessages(dir) });
+  const diagnosis = diagnose({ ...checked, messages: readMessages(dir) });
+  const { violations, table } = diagnosis;
   const verdict = addFindings(checked.verdict, violations);
   const run = { dir, config, verdict, violations, table, history: checked.history, warnings };
-  return { ...run, ...describeVerdict(run) };
+  const { page } = options;
+  if (page === undefined) return { ...run, ...describeVerdict(run) };
+
+  const { writeReport } = await import("./write-report.js");
+  await writeReport(page, dir, { ...checked, diagnosis });
+  return { ...run, ...describeVerdict(run), page };
 }
 
 const describeVerdict = ({ dir, verdict }: Pick<CheckedRun, "dir" | "verdict">) => ({

@@ -2,7 +2,9 @@
 
 import type { Validity } from "../../checker/verdict.js";
 import { listLogged } from "../batch/ci/policy.js";
+import type { EndedSuite, SuiteDisplay } from "../batch/ci/run-suite.js";
 import type { TestResult } from "../batch/ci/run-tests.js";
+import type { SelectedSuite } from "../batch/ci/select-tests.js";
 import { UsageError } from "../core/usage-error.js";
 import type { Duration } from "../option.js";
 import { type CallOptions, collectWarnings, requireKnownOptions, requireUnits } from "./options.js";
@@ -70,28 +72,35 @@ export interface SuiteResult {
  * expect(await runSuite("kvtest.config.yaml", { for: "30s" })).toBeValid();
  * @throws UsageError with all problems of the suite, of the options or of this machine
  */
+export function runSuite(file?: string, options?: RunSuiteOptions): Promise<SuiteResult>;
+/** @internal The command line has selected the tests, and shows more of them than a result has. */
+export function runSuite(
+  selected: SelectedSuite,
+  options: RunSuiteOptions,
+  display: SuiteDisplay,
+): Promise<SuiteResult & EndedSuite>;
 export async function runSuite(
-  file: string = ".",
+  suite: string | SelectedSuite = ".",
   options: RunSuiteOptions = {},
+  display?: SuiteDisplay,
 ): Promise<SuiteResult> {
-  requireKnownOptions(options, ["only", "for", "runs", "jobs", "shard", "seed", "failFast"]);
-  requireUnits(options);
-  if (typeof file !== "string") {
-    throw new UsageError("invalid suite:", [
-      `got a value of the type ${typeof file} (expected a path, such as "kvtest.config.yaml")`,
-    ]);
-  }
   const { out = "runs", signal = new AbortController().signal, failFast = false } = options;
   const { observer, warnings } = collectWarnings(options.observer);
+  const selected = display && typeof suite === "object" ? suite : await readSuite(suite, options);
 
   // Every file with a definition imports the library, and most need no suites.
-  const { selectSuite } = await import("../batch/ci/select-tests.js");
   const { runSelectedSuite } = await import("../batch/ci/run-suite.js");
-  const { status, results, seed, interrupted, page } = await runSelectedSuite(
-    await selectSuite(file, options),
-    { out, signal, failFast, runObserver: observer, warn: observer.warning },
-  );
+  const ended = await runSelectedSuite(selected, {
+    ...display,
+    out,
+    signal,
+    failFast,
+    runObserver: observer,
+    warn: observer.warning,
+  });
+  const { status, results, seed, interrupted, page } = ended;
   return {
+    ...(display && ended),
     status,
     tests: results.map(describeTest),
     seed,
@@ -99,6 +108,19 @@ export async function runSuite(
     page,
     warnings: [...warnings],
   };
+}
+
+async function readSuite(file: unknown, options: RunSuiteOptions): Promise<SelectedSuite> {
+  requireKnownOptions(options, ["only", "for", "runs", "jobs", "shard", "seed", "failFast"]);
+  requireUnits(options);
+  if (typeof file !== "string") {
+    throw new UsageError("invalid suite:", [
+      `got a value of the type ${typeof file} (expected a path, such as "kvtest.config.yaml")`,
+    ]);
+  }
+
+  const { selectSuite } = await import("../batch/ci/select-tests.js");
+  return selectSuite(file, options);
 }
 
 function describeTest({ name, outcome, because, flaky, attempts }: TestResult): SuiteTestResult {

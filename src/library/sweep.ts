@@ -5,9 +5,12 @@ import { isUndefined, mapValues, omit, omitBy, pickBy } from "es-toolkit";
 import { invalidValue } from "../../checker/base/text.js";
 import type { Validity } from "../../checker/verdict.js";
 import type { DrawnKind } from "../../nemesis/schedule/draw-faults.js";
+import type { PreparedSweep } from "../batch/sweep/plan-sweep.js";
+import type { EndedSweep, SweepControls } from "../batch/sweep/run-sweep.js";
 import { type Setting, SWEPT_OPTIONS, toOptions } from "../batch/sweep/settings.js";
 import type { SettingSummary } from "../batch/sweep/summary.js";
 import { SWEEP_FILES } from "../batch/sweep/sweep-plan.js";
+import { reportUnusedFields } from "../config/load.js";
 import type { CheckedName, DatabaseName, SettingsOf, WorkloadName } from "../config/names.js";
 import { formatOptions, normalizeOptions } from "../config/options.js";
 import type { Test } from "../config/test.js";
@@ -110,39 +113,47 @@ export interface SweepResult {
  * const lostWrites = settings.map(({ scores }) => scores.durable?.count);
  * @throws UsageError with all problems of the sweep or of this machine
  */
-export async function runSweep<Name extends string = DatabaseName>(
+export function runSweep<Name extends string = DatabaseName>(
   sweep: Sweep<Name>,
+  options?: RunSweepOptions,
+): Promise<SweepResult>;
+/** @internal The command line has planned the sweep or resumes it, and prints its whole table. */
+export function runSweep(
+  prepared: PreparedSweep,
+  options: RunSweepOptions,
+  controls: Partial<SweepControls>,
+): Promise<SweepResult & EndedSweep>;
+export async function runSweep(
+  sweep: Sweep<string> | PreparedSweep,
   options: RunSweepOptions = {},
+  controls?: Partial<SweepControls>,
 ): Promise<SweepResult> {
-  requireKnownOptions(options, ["runs", "jobs"]);
   requireObject(sweep);
-  requireUnits({ ...sweep, ...sweep.compare });
-  const { out = "runs", signal = new AbortController().signal, runs, jobs } = options;
-  const { given, compared } = readSweep(sweep);
+  const { out = "runs", signal = new AbortController().signal, jobs = null } = options;
+  const { observer, warnings } = collectWarnings(options.observer);
+  const { prepared, compared = {} } =
+    "mayRepeat" in sweep
+      ? { prepared: sweep }
+      : await prepareSweep(sweep, options, observer.warning);
 
   // Every file with a definition imports the library, and most need no sweeps.
-  const { planSweep, requireInteger, JOBS_MAX } = await import("../batch/sweep/plan-sweep.js");
   const { runPreparedSweep } = await import("../batch/sweep/run-sweep.js");
-  const { note: log } = completeObserver(options.observer);
-  const flags = { ...given, runs: runs?.toString() };
-  const prepared = await planSweep(flags, formatOptions(flags), log);
-
-  const { observer, warnings } = collectWarnings(options.observer, [
-    ...prepared.databases.values(),
-  ]);
-  const { dir, report } = await runPreparedSweep(prepared, {
+  const ended = await runPreparedSweep(prepared, {
     out,
     signal,
-    log,
-    jobs: jobs === undefined ? null : requireInteger("--jobs", String(jobs), JOBS_MAX),
+    jobs,
+    log: completeObserver(options.observer).note,
     warn: observer.warning,
     onNote: observer.note,
     follow: () => ({ observer }),
+    ...controls,
   });
 
+  const { dir, report } = ended;
   const { status, title, sentences, setting, unproven } = report.recommendation;
   const settings = report.settings.map((row) => describeSetting(row, compared, dir));
   return {
+    ...(controls && ended),
     status,
     because: [title, ...sentences].join("\n"),
     settings,
@@ -153,6 +164,28 @@ export async function runSweep<Name extends string = DatabaseName>(
     page: join(dir, SWEEP_FILES.page),
     warnings: [...warnings],
   };
+}
+
+async function prepareSweep(
+  sweep: Sweep<string>,
+  options: RunSweepOptions,
+  warn: (text: string) => void,
+) {
+  requireKnownOptions(options, ["runs", "jobs"]);
+  requireUnits(sweep);
+  requireUnits({ database: sweep.database, ...sweep.compare });
+  const { given, compared } = readSweep(sweep);
+
+  const { planSweep, requireInteger, JOBS_MAX } = await import("../batch/sweep/plan-sweep.js");
+  requireInteger("--jobs", String(options.jobs ?? 1), JOBS_MAX);
+  const flags = { ...given, runs: options.runs?.toString() };
+  const prepared = await planSweep(
+    flags,
+    formatOptions(flags),
+    completeObserver(options.observer).note,
+  );
+  for (const loaded of prepared.databases.values()) reportUnusedFields(loaded, warn);
+  return { prepared, compared };
 }
 
 /**

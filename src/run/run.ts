@@ -45,7 +45,7 @@ import { checkDisk } from "./watches.js";
 type Runnable = ResolvedTest & Pick<RunInput, "plan" | "pickTrial">;
 
 /**
- * Runs a test in a new run directory. Only `runTest` calls this, which provides network and hosts.
+ * Runs a test in a new run directory. Only `runResolvedTest` calls this, which provides network and hosts.
  */
 export async function run(
   runnable: Runnable,

@@ -5,7 +5,7 @@ import { listLeaderChanges } from "../../checker/run/leaders.js";
 import { listSituationsByTrial } from "../../checker/run/situations.js";
 import { arrangeCircumstances } from "../../src/batch/shrink/circumstances.js";
 import { parseTrials } from "../../src/directory/config-file.js";
-import { runTest } from "../../src/harness/run-test.js";
+import { runResolvedTest } from "../../src/harness/run-test.js";
 import { wait } from "../../src/plan/cast.js";
 import { recordStory } from "../checker/run/story.js";
 import { planReference } from "../config/plan-test.js";
@@ -19,7 +19,10 @@ test("the arranged trial replaces the leader, also when it is read from a saved 
   const text = JSON.stringify({ trials: [...prelude!, calm] });
   const saved = parseTrials(JSON.parse(text), resolved.test.nodes);
   if (!saved.ok) throw new Error(saved.problems.join("; "));
-  const { history, verdict } = await runTest({ ...resolved, written: saved.value }, { out: null });
+  const { history, verdict } = await runResolvedTest(
+    { ...resolved, written: saved.value },
+    { out: null },
+  );
 
   expect(verdict.status).toBe("valid");
   expect(listSituationsByTrial(history)).toEqual([expect.arrayContaining(["failover"]), []]);

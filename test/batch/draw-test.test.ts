@@ -9,7 +9,7 @@ import { listUnpromised } from "../../src/config/possible-faults.js";
 import { requireResolved } from "../../src/config/resolve-test.js";
 import type { ResolvedTest, TestSource } from "../../src/core/resolved-test.js";
 import type { DatabaseDefinition } from "../../src/database/definition.js";
-import { runTest } from "../../src/harness/run-test.js";
+import { runResolvedTest } from "../../src/harness/run-test.js";
 import { listKnownFaults } from "../config/plan-test.js";
 
 type DrawnTest = ResolvedTest & { readonly setting: Setting };
@@ -186,7 +186,7 @@ test("a run counts its faults, restarts and changes of the leader", async () => 
     seed: "1",
     faults,
   };
-  const judged = await runTest(resolveWith(REFERENCE_SOURCE, flags), { out: null });
+  const judged = await runResolvedTest(resolveWith(REFERENCE_SOURCE, flags), { out: null });
   expect(summarizeOutcome(judged).exercised).toMatchObject({
     workloads: { register: 1 },
     nodes: { 3: 1 },
@@ -225,7 +225,7 @@ test.each([
     const judge = async (more: object): Promise<string> => {
       const resolved = resolveWith(REFERENCE_SOURCE, flags);
       const nemesis = { ...resolved.test.nemesis, ...more };
-      const { verdict } = await runTest(
+      const { verdict } = await runResolvedTest(
         { ...resolved, test: { ...resolved.test, nemesis } },
         { out: null },
       );
@@ -241,7 +241,7 @@ test.each([
 test("a run in which faults left no time for operations is unknown, but the database has recovered", async () => {
   const faults = "at 10ms kill n1 for 3s";
   const flags = { simulate: true, nodes: "1", rate: "200", timeLimit: "3.01", seed: "1", faults };
-  const judged = await runTest(resolveWith(REFERENCE_SOURCE, flags), { out: null });
+  const judged = await runResolvedTest(resolveWith(REFERENCE_SOURCE, flags), { out: null });
   const because = expect.stringContaining("during the trials");
   expect(summarizeOutcome(judged)).toMatchObject({ status: "unknown", because, stall: null });
 });

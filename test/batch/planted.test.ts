@@ -8,7 +8,7 @@ import { createRerunLoop } from "../../src/batch/shrink/repeat-test.js";
 import { makeReruns } from "../../src/batch/shrink/reruns.js";
 import { createPlan } from "../../src/config/choose-plan.js";
 import { diagnose } from "../../src/diagnosis/violations.js";
-import { runTest } from "../../src/harness/run-test.js";
+import { runResolvedTest } from "../../src/harness/run-test.js";
 import { freshDir } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
 
@@ -27,7 +27,7 @@ test("walks shrink to a few steps, which show the bug and which the correct stor
   };
   const broken = planReference({ ...options, set: { bug: "raft-no-read-index" } });
   const trials = createPlan(broken).known.filter(({ isWalk }) => isWalk);
-  const run = await runTest({ ...broken, written: trials }, { out: null });
+  const run = await runResolvedTest({ ...broken, written: trials }, { out: null });
   const violation = summarizeOutcome(run).violations[0]!;
 
   const finding = diagnose({ ...run, config: null }).violations[0]!;
@@ -48,5 +48,5 @@ test("walks shrink to a few steps, which show the bug and which the correct stor
   expect(listEpisodes(series, broken).length).toBeLessThanOrEqual(2);
 
   const correct = { ...planReference(options, hit.seed), written: series };
-  expect(summarizeOutcome(await runTest(correct, { out: null })).violations).toEqual([]);
+  expect(summarizeOutcome(await runResolvedTest(correct, { out: null })).violations).toEqual([]);
 });

@@ -7,7 +7,7 @@ import { type RunOutcome, summarizeOutcome } from "../../src/batch/campaign/run-
 import { withRunner } from "../../src/batch/runner.js";
 import { createRerunLoop, judgeRerun, type Rerun } from "../../src/batch/shrink/repeat-test.js";
 import { createPlan } from "../../src/config/choose-plan.js";
-import { runTest } from "../../src/harness/run-test.js";
+import { runResolvedTest } from "../../src/harness/run-test.js";
 import { freshDir } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
 
@@ -20,7 +20,7 @@ async function simulate(flags: object): Promise<RunOutcome> {
     seed: "1",
     ...flags,
   });
-  return summarizeOutcome(await runTest(resolved, { out: null }));
+  return summarizeOutcome(await runResolvedTest(resolved, { out: null }));
 }
 
 const judge = (rerun: RunOutcome, original: RunOutcome) =>

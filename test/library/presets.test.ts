@@ -14,7 +14,8 @@ async function plan(given: Test) {
   return { spec, written, origin: loaded.value.origin };
 }
 
-import { runTest } from "../../src/harness/run-test.js";
+import { runTest } from "../../src/library/run.js";
+import { freshDir } from "../cli/kvtest.js";
 
 test("every parameter of a fault is a setting with the same words", () => {
   expect(Object.keys(FAULT_SETTINGS).toSorted()).toEqual(
@@ -57,7 +58,7 @@ test("a test extends a workload of kvtest with a checker", async () => {
   const workload = { ...workloads.bank({ accounts: 3 }), checkers: [{ name: "mine", check }] };
   const { verdict } = await runTest(
     { database: "reference", simulate: true, timeLimit: "1s", seed: 1, workload },
-    { out: null },
+    { out: freshDir() },
   );
   expect(verdict.status).toBe("invalid");
   expect(

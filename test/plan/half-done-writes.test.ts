@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { runTest } from "../../src/harness/run-test.js";
+import { runResolvedTest } from "../../src/harness/run-test.js";
 import { planReference } from "../config/plan-test.js";
 
 test.each([
@@ -17,6 +17,6 @@ test.each([
     trials: "half-done writes",
     expect: "linearizable",
   });
-  const { verdict } = await runTest(resolved, { out: null });
+  const { verdict } = await runResolvedTest(resolved, { out: null });
   expect(verdict.status, verdict.because).toBe(status);
 });

@@ -9,7 +9,7 @@ import { withOptions } from "../../src/config/options.js";
 import { requireResolved } from "../../src/config/resolve-test.js";
 import type { ResolvedTest } from "../../src/core/resolved-test.js";
 import type { Trial } from "../../src/core/trial.js";
-import { runTest } from "../../src/harness/run-test.js";
+import { runResolvedTest } from "../../src/harness/run-test.js";
 import { wait } from "../../src/plan/cast.js";
 import { play } from "../batch/play-reruns.js";
 import { freshDir, kvtestHere } from "../cli/kvtest.js";
@@ -164,7 +164,7 @@ test("a run measures the failover time of its cluster", async () => {
       rate: 20,
       trials: "leader isolated",
     };
-    const { history, verdict } = await runTest(planReference(options, 1), { out: null });
+    const { history, verdict } = await runResolvedTest(planReference(options, 1), { out: null });
     expect(verdict.status).toBe("valid");
     return Math.max(...listOutages(history).map(({ keys }) => findFailoverMs(keys) ?? 0));
   };

@@ -6,7 +6,7 @@ import type { ResolvedTest } from "../../src/core/resolved-test.js";
 import { type Action, listFaults, type Trial, UNCOUNTED_MESSAGES } from "../../src/core/trial.js";
 import { requireValue } from "../../src/core/usage-error.js";
 import { findReached } from "../../src/diagnosis/outline.js";
-import { runTest } from "../../src/harness/run-test.js";
+import { runResolvedTest } from "../../src/harness/run-test.js";
 import { buildWalk } from "../../src/plan/walk.js";
 import { parseWalk } from "../../src/plan/walk-text.js";
 import { planReference } from "../config/plan-test.js";
@@ -128,9 +128,12 @@ test.each([
 });
 
 const simulate = (options: object) =>
-  runTest(planReference({ simulate: true, nodes: 3, rate: 20, trials: "walk", ...options }, 1), {
-    out: null,
-  });
+  runResolvedTest(
+    planReference({ simulate: true, nodes: 3, rate: 20, trials: "walk", ...options }, 1),
+    {
+      out: null,
+    },
+  );
 
 test.each([
   ["elections among five nodes", { mode: "raft", nodes: 5 }],
@@ -157,8 +160,12 @@ test("a walk whose requests mostly go to an absent node still has a verdict", as
   ];
   const resolved = planReference({ simulate: true, mode: "abd", nodes: 3, rate: 20 }, 1);
   const judge = async (more: Partial<Trial>) =>
-    (await runTest({ ...resolved, written: [{ name: "t", actions, ...more }] }, { out: null }))
-      .verdict;
+    (
+      await runResolvedTest(
+        { ...resolved, written: [{ name: "t", actions, ...more }] },
+        { out: null },
+      )
+    ).verdict;
 
   expect((await judge({ isWalk: true })).status).toBe("valid");
   expect((await judge({})).because).toMatch(/only 1 of \d+ operations succeeded/);

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import type { RunVerdict } from "../../checker/judge.js";
 import { RUN_FILES } from "../../src/directory/archive.js";
-import { runTest } from "../../src/harness/run-test.js";
+import { runResolvedTest } from "../../src/harness/run-test.js";
 import type { JudgedHistory } from "../../src/run/result.js";
 import { freshDir, kvtest, kvtestHere } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
@@ -16,7 +16,7 @@ const out = freshDir();
 afterAll(() => rmSync(out, { recursive: true, force: true }));
 
 const simulateFlags = (flags: object): Promise<JudgedHistory> =>
-  runTest(planReference({ timeLimit: "4", rate: "200", ...flags, simulate: true }, 0), {
+  runResolvedTest(planReference({ timeLimit: "4", rate: "200", ...flags, simulate: true }, 0), {
     out: null,
   });
 

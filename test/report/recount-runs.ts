@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { normalizeOptions } from "../../src/config/options.js";
 import type { Test } from "../../src/config/test.js";
-import { runTest } from "../../src/harness/run-test.js";
+import { runTest } from "../../src/library/run.js";
 import { drawIntervals } from "../../src/maelstrom/schedule.js";
 import { workloads } from "../../src/workload/presets.js";
 import { freshDir } from "../cli/kvtest.js";

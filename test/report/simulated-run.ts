@@ -5,7 +5,7 @@ import { join } from "node:path";
 import type { HistoryEvent } from "../../checker/history/event.js";
 import { pairEvents } from "../../checker/history/pair.js";
 import type { Test } from "../../src/config/test.js";
-import { runTest } from "../../src/harness/run-test.js";
+import { runTest } from "../../src/library/run.js";
 import type { ReportInput } from "../../src/report/report.js";
 
 type Settings = Partial<Test<never>>;

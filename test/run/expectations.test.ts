@@ -4,13 +4,16 @@ import { expect, test } from "vitest";
 import { measurePerformance } from "../../checker/run/performance.js";
 import { describeTrialService } from "../../checker/run/performance-text.js";
 import { listTrials } from "../../checker/run/run-record.js";
-import { runTest } from "../../src/harness/run-test.js";
+import { runResolvedTest } from "../../src/harness/run-test.js";
 import { planReference } from "../config/plan-test.js";
 
 const simulate = (options: Parameters<typeof planReference>[0]) =>
-  runTest(planReference({ simulate: true, nodes: 3, rate: 100, timeLimit: 2, ...options }), {
-    out: null,
-  });
+  runResolvedTest(
+    planReference({ simulate: true, nodes: 3, rate: 100, timeLimit: 2, ...options }),
+    {
+      out: null,
+    },
+  );
 
 const GOSSIP = { mode: "gossip", faults: "at 500ms kill n1 for 1s", expect: "converges" };
 

@@ -5,7 +5,7 @@
 
 import { expect, test } from "vitest";
 import { createPlan } from "../../src/config/choose-plan.js";
-import { runTest } from "../../src/harness/run-test.js";
+import { runResolvedTest } from "../../src/harness/run-test.js";
 import { planReference } from "../config/plan-test.js";
 
 /** `npm run soak` runs more seeds. */
@@ -30,7 +30,7 @@ test("a partition of idle links is moved to links with traffic, so that it takes
       support: { ...resolved.database.support, hub: undefined },
     };
     const written = createPlan({ ...resolved, database }).known;
-    const { verdict, history } = await runTest({ ...resolved, written }, { out: null });
+    const { verdict, history } = await runResolvedTest({ ...resolved, written }, { out: null });
     expect([seed, verdict.status, verdict.because]).toEqual([seed, "valid", expect.any(String)]);
     redrawn += history.faults.filter(({ value }) =>
       JSON.stringify(value).includes('"redrawn"'),

@@ -7,7 +7,7 @@ import type { Json } from "../../checker/history/event.js";
 import { readRunRecord } from "../../checker/run/run-record.js";
 import type { Trial } from "../../src/core/trial.js";
 import { listTableCells } from "../../src/diagnosis/trial-table.js";
-import { runTest } from "../../src/harness/run-test.js";
+import { runResolvedTest } from "../../src/harness/run-test.js";
 import { wait } from "../../src/plan/cast.js";
 import { freshDir } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
@@ -30,7 +30,7 @@ const LOSSY = { writeQuorum: 0, replicationDelay: "200..300", set: { failover: "
 
 async function run(options: object, failFast = false) {
   const resolved = planReference({ simulate: true, nodes: 3, rate: 100, ...options });
-  const { table, verdict, dir } = await runTest(
+  const { table, verdict, dir } = await runResolvedTest(
     { ...resolved, written: TRIALS },
     { out: freshDir(), failFast },
   );
@@ -169,7 +169,7 @@ test("replicas that have diverged are waited for only once, and lost writes are 
     rate: 50,
     trials: "one node down",
   });
-  const { history, verdict } = await runTest(resolved, { out: null });
+  const { history, verdict } = await runResolvedTest(resolved, { out: null });
   const [first, ...later] = readRunRecord(history)!.waits.filter(
     ({ outcome }) => outcome !== "agreed",
   );

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { runTest } from "../../src/harness/run-test.js";
+import { runTest } from "../../src/library/run.js";
 import { freshDir, kvtestHere } from "../cli/kvtest.js";
 
 test("all invalid flags are reported, with exit code 254 and without a run directory", async () => {

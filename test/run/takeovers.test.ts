@@ -10,7 +10,7 @@ import { countSituations } from "../../checker/run/situations.js";
 import { sleep } from "../../nemesis/timeout.js";
 import { createJudgeOptions } from "../../src/check/judge-options.js";
 import { diagnose } from "../../src/diagnosis/violations.js";
-import { runTest } from "../../src/harness/run-test.js";
+import { runResolvedTest } from "../../src/harness/run-test.js";
 import { PROBE_KEYS } from "../../src/run/prober.js";
 import { planReference } from "../config/plan-test.js";
 import { oneIn } from "../long-tests.js";
@@ -227,7 +227,7 @@ test("a trial from a file that misses its aim runs once more, and is then no pas
   const actions = [{ kind: "await-writes", count: 20 }, pause, { kind: "sleep", ms: 50 }] as const;
   const written = [{ name: "short pause", aims: ["failover"], actions }] as const;
 
-  const { history, verdict } = await runTest({ ...resolved, written }, { out: null });
+  const { history, verdict } = await runResolvedTest({ ...resolved, written }, { out: null });
 
   expect(listTrials(history).map(({ name }) => name)).toEqual(["short pause", "short pause"]);
   expect(verdict.status).toBe("unknown");
@@ -245,7 +245,10 @@ test("two sides that acknowledge writes of one key are headed split brain, and o
     readFrom: "any",
     expect: "linearizable",
   });
-  const { violations } = diagnose({ ...(await runTest(lagging, { out: null })), config: null });
+  const { violations } = diagnose({
+    ...(await runResolvedTest(lagging, { out: null })),
+    config: null,
+  });
   expect(violations.map(({ violation }) => violation.title)).toEqual(["reads returned old values"]);
 });
 

@@ -11,7 +11,7 @@ import { findFailoverMs, listOutages } from "../../checker/run/outages.js";
 import { readRunRecord } from "../../checker/run/run-record.js";
 import { listKinds } from "../../checker/run/services.js";
 import { createJudgeOptions } from "../../src/check/judge-options.js";
-import { runTest } from "../../src/harness/run-test.js";
+import { runResolvedTest } from "../../src/harness/run-test.js";
 import { planReference } from "../config/plan-test.js";
 import { longTest, oneIn } from "../long-tests.js";
 import { simulateEvents } from "../reference/simulate.js";
@@ -195,7 +195,7 @@ longTest("a trial that names the leader hits the node that leads at that time", 
   const hit = new Set<unknown>();
   for (let seed = 1; seed <= 3; seed++) {
     const options = { ...SMALL, mode: "raft", trials: "leader down, one follower down" };
-    const { history, verdict } = await runTest(planReference(options, seed), { out: null });
+    const { history, verdict } = await runResolvedTest(planReference(options, seed), { out: null });
     expect(verdict.status).toBe("valid");
     for (const { name, from } of readRunRecord(history)!.trials) {
       const begin = history.faults.find(({ index }) => index > from)!;
@@ -212,7 +212,7 @@ longTest("a trial that names the leader hits the node that leads at that time", 
 
 test("the roles of a later trial follow the leader, which an earlier trial has replaced", async () => {
   const options = { ...SMALL, mode: "raft", trials: "leader down, leader isolated, leader paused" };
-  const { history } = await runTest(planReference(options), { out: null });
+  const { history } = await runResolvedTest(planReference(options), { out: null });
   const { trials } = readRunRecord(history)!;
   const leaders = trials.map(
     ({ from }) => history.run!.findLast(({ f, index }) => f === "leader" && index < from)?.value,
@@ -233,7 +233,7 @@ test.each([
       trials: "n1 down, n2 isolated, n3 paused",
       set: { "workload.delete-rate": deleteRate },
     };
-    const { history } = await runTest(planReference(options), { out: null });
+    const { history } = await runResolvedTest(planReference(options), { out: null });
     const byKey = new Map<string | null, Operation[]>();
     for (const op of history.operations) addTo(byKey, op.key, op);
     for (const { name, from, reverted, stopped } of readRunRecord(history)!.trials) {
@@ -255,7 +255,7 @@ test.each([
 longTest(
   "the keys of a trial are read back before the next one, with a sample of the older keys, and all keys at the end",
   async () => {
-    const { history } = await runTest(
+    const { history } = await runResolvedTest(
       planReference({ ...SMALL, trials: "isolated, all nodes killed" }, 2),
       {
         out: null,
@@ -311,7 +311,7 @@ test("a leader is isolated until it is replaced, and a follower until the timeou
       trials,
       set: { "election-timeout": election },
     };
-    const { history } = await runTest(planReference(options), { out: null });
+    const { history } = await runResolvedTest(planReference(options), { out: null });
     const [begin, end] = history.faults.filter(({ f }) => f === "partition");
     const ms = findFailoverMs(listOutages(history)[0]!.keys) ?? 0;
     return (end!.time - begin!.time) / 1e6 - ms;
@@ -345,9 +345,12 @@ test("a leader that comes back before anybody has replaced it is no failover", a
 });
 
 longTest("the reference store passes the whole plan", async () => {
-  const { verdict } = await runTest(planReference({ ...SMALL, mode: "raft", trials: "all" }), {
-    out: null,
-  });
+  const { verdict } = await runResolvedTest(
+    planReference({ ...SMALL, mode: "raft", trials: "all" }),
+    {
+      out: null,
+    },
+  );
   expect(`${verdict.status}: ${verdict.because}`).toMatch(
     /^valid: .*restart after many writes.*each of [23],\d{3} keys/,
   );
@@ -355,7 +358,7 @@ longTest("the reference store passes the whole plan", async () => {
 
 test("the quiet time lasts until the leader is cut off and the follower is back", async () => {
   const options = { ...SMALL, mode: "raft", trials: "after a quiet time" };
-  const { history } = await runTest(planReference(options), { out: null });
+  const { history } = await runResolvedTest(planReference(options), { out: null });
 
   const quiet = history.run!.find(({ f }) => f === "quiet")!;
   const resumed = history.faults.findLast(({ f }) => f === "pause")!;

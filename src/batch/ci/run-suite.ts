@@ -1,4 +1,4 @@
-/** Runs a suite and writes its page, for `kvtest ci` and for the library. */
+/** Runs a suite and writes its page. */
 
 import { join } from "node:path";
 import { formatSuiteCommand, type SuiteTest } from "../../config/suite.js";
@@ -25,11 +25,16 @@ export interface SuiteState {
   readonly remainingTrials: readonly string[];
 }
 
-interface SuiteControls
-  extends Pick<RunTestsOptions, "out" | "signal" | "failFast" | "runObserver"> {
+/** Follows the tests of a suite, where an observer follows a single run. */
+export interface SuiteDisplay {
   readonly observer?: Partial<RunTestsOptions["observer"]>;
   readonly onProgress?: RunTestsOptions["onProgress"];
   readonly onChange?: (state: SuiteState) => void;
+}
+
+interface SuiteControls
+  extends SuiteDisplay,
+    Pick<RunTestsOptions, "out" | "signal" | "failFast" | "runObserver"> {
   readonly warn: (text: string) => void;
 }
 

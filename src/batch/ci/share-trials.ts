@@ -69,7 +69,7 @@ type RunOnCluster = (options: RunControls) => Promise<FinishedRun>;
  * each other, so the trials of those that end without a verdict run once more on a cluster that has
  * the machine to itself. That also covers a store that cannot run twice.
  *
- * @throws what `runTest` throws, unless another cluster has found a violation or has made up for
+ * @throws what `runResolvedTest` throws, unless another cluster has found a violation or has made up for
  * the one that failed
  */
 export async function shareTrials(

@@ -1,4 +1,4 @@
-/** Runs a sweep to its end and writes its page, for `kvtest sweep` and for the library. */
+/** Runs a sweep to its end and writes its page. */
 
 import { join } from "node:path";
 import { formatCount } from "../../../checker/base/text.js";
@@ -51,7 +51,9 @@ export interface Round {
 
 export type FinishedFigures = FinishedTask<EvaluationResult<"figures">>;
 
-interface SweepControls {
+export type EndedSweep = Awaited<ReturnType<typeof runPreparedSweep>>;
+
+export interface SweepControls {
   /** The directory that gets the folder of a new sweep. */
   readonly out: string;
   /** The folder of the sweep, if it is resumed. */

@@ -7,7 +7,7 @@ import { withOptions } from "../../config/options.js";
 import { requireResolved } from "../../config/resolve-test.js";
 import type { Learned, RunObserver } from "../../core/observer.js";
 import type { TestSource } from "../../core/resolved-test.js";
-import { runTest } from "../../harness/run-test.js";
+import { runResolvedTest } from "../../harness/run-test.js";
 import { MEASUREMENT } from "../../plan/scripts.js";
 
 /** The failover time is rounded up to a multiple of this, because elections vary in length. */
@@ -17,7 +17,7 @@ const PRECISION_MS = 100;
  * Runs the trial that measures the failover, and leaves no files. Resolves with the value for
  * `failover`, in ms; undefined if the trial had no result.
  *
- * @throws what `runTest` throws
+ * @throws what `runResolvedTest` throws
  */
 export async function measureFailoverOf(
   loaded: TestSource,
@@ -42,7 +42,7 @@ export async function measureFailoverOf(
   const removeFiles = (): void => rmSync(out, { recursive: true, force: true });
   process.once("exit", removeFiles);
   try {
-    await runTest(resolved, {
+    await runResolvedTest(resolved, {
       out,
       signal: AbortSignal.any([signal, measured.signal]),
       observer: { ...observer, learned },

@@ -1,6 +1,6 @@
 import { expect } from "vitest";
 import { toOptions } from "../../../../src/batch/sweep/settings.js";
-import { runTest } from "../../../../src/harness/run-test.js";
+import { runResolvedTest } from "../../../../src/harness/run-test.js";
 import {
   type MatrixFault,
   type MatrixProperty,
@@ -24,7 +24,7 @@ async function findViolations(
     { ...toOptions(flags), simulate: true, allowUntested: true },
     seed,
   );
-  const { history, verdict } = await runTest(resolved, { out: null });
+  const { history, verdict } = await runResolvedTest(resolved, { out: null });
   const findings = evaluateProperties(history, verdict);
   return PROPERTIES.filter((property) => findings[property].status === "invalid");
 }

@@ -2,16 +2,19 @@
 
 import { basename } from "node:path";
 import type { CheckedPath } from "../check/check-path.js";
+import type { Diagnosis } from "../diagnosis/violations.js";
 import { isDirectory } from "../directory/archive.js";
 import { writeOutput } from "../directory/create-run.js";
 import { readNodeLogs } from "../directory/node-logs.js";
 import { readMessages, readTraces } from "../directory/run-directory.js";
 import { renderReport } from "../report/report.js";
-import { showStatus } from "./status.js";
 
 /** Writes the report to `file`. `path` is the run directory or history, or - for standard input. */
-export async function writeReport(file: string, path: string, result: CheckedPath): Promise<void> {
-  showStatus(`writing ${file}`);
+export async function writeReport(
+  file: string,
+  path: string,
+  result: CheckedPath & { readonly diagnosis?: Diagnosis },
+): Promise<void> {
   const { config } = result;
   const isRun = path !== "-" && isDirectory(path);
   const page = await renderReport({
