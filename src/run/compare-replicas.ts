@@ -109,7 +109,7 @@ export async function compareReplicas(
     // The user is waiting for a violation that is proven already.
     if (run.refuted?.signal.aborted) return REST_MS / 2;
     if (comparison.isLoss) return Math.min(LOST_AFTER_MS, chooseProgressPatience(run));
-    if (!isWorthWaiting()) return run.hasDiverged ? FIRST_PAUSE_MS : SHORT_PATIENCE_MS;
+    if (!isWorthWaiting()) return SHORT_PATIENCE_MS;
     if (comparison.isReplicating) return chooseRepairPatience();
 
     const mayDiverge = comparison.hasProbed && isUndecided;
@@ -118,12 +118,13 @@ export async function compareReplicas(
 
   const startMs = time.nowMs();
   let actedMs = startMs;
-  let isRepaired = false;
+  // Reading has not repaired the replicas before, and without a dump each look reads the keys anyway.
+  let isRepaired = run.hasDiverged === true && replicas.source === "reads";
   let isEndless = false;
   let lentMs = 0;
   const look = async () => {
     const hasChanged = await comparison.read();
-    if (comparison.isAgreed()) return true;
+    if (comparison.isAgreed() || (run.hasDiverged && !isWorthWaiting())) return true;
 
     const limitMs = isWorthWaiting()
       ? PATIENCES_MAX * chooseProgressPatience(run) + chooseRecoveryPatience(run)
@@ -172,8 +173,13 @@ export async function compareReplicas(
     lentMs += time.nowMs() - beganMs - ms;
   };
 
-  // An announcement may end the run to save time, but a run that gives way holds up no other.
-  const describeLack = (): string => (isGivingWay ? "" : "the nodes do not agree yet");
+  // Probes will be needed in the end, and each look until they arrive reads all keys that differ.
+  if (run.hasDiverged && replicas.isLast) await comparison.writeProbes();
+
+  // An announcement may end the run to save time, and leave its lost writes uncounted. That is of no
+  // use if the run gives way, or if the wait is short and only the reading takes long.
+  const describeLack = (): string =>
+    isGivingWay || (run.hasDiverged && comparison.hasProbed) ? "" : "the nodes do not agree yet";
   const stopAnnouncing = announceWait(run, describeLack, choosePatience);
   const { isDone, waitedMs } = await waitFor(run, {
     what: "the nodes to agree",
@@ -187,7 +193,7 @@ export async function compareReplicas(
 
   const findOutcome = (): ReplicaWait["outcome"] => {
     if (isEndless) return "changing";
-    if (isDone) return "agreed";
+    if (isDone && comparison.isAgreed()) return "agreed";
     if (!isWorthWaiting() && !comparison.isLoss) return "abandoned";
     return comparison.hasProbed ? "stalled" : "not-replicating";
   };

@@ -12,7 +12,7 @@ import { wait } from "../../src/plan/cast.js";
 import { freshDir } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
 import { oneIn } from "../long-tests.js";
-import { runService } from "./virtual-service.js";
+import { runService, sleep } from "./virtual-service.js";
 
 const CALM: Trial = { name: "calm", actions: [wait(1000)] };
 const KILL: Trial = {
@@ -178,4 +178,45 @@ test("replicas that have diverged are waited for only once, and lost writes are 
   expect(first!.waitedMs).toBeGreaterThanOrEqual(60_000);
   expect(later.length).toBeGreaterThan(1);
   expect(later.reduce((ms, { waitedMs }) => ms + waitedMs, 0)).toBeLessThan(5000);
+});
+
+test("lost writes are counted even if reading the diverged nodes takes over half a minute", async () => {
+  // For the first 900 ms, n2 gets no writes, and nothing repairs that.
+  const data = new Map<string, Json>();
+  let isTrial = false;
+  let isFinal = false;
+  let firstMs = Infinity;
+  const { verdict } = await runService(
+    ({ time, node, call }) => ({
+      async read(key) {
+        if (isFinal) await sleep(time, 800);
+        return call(() => data.get(node + key) ?? null);
+      },
+      write: (key, value) =>
+        call(() => {
+          if (isTrial) firstMs = Math.min(firstMs, time.nowMs());
+          data.set(`n1${key}`, value);
+          const sinceMs = time.nowMs() - firstMs;
+          if (sinceMs < 0 || sinceMs > 900) data.set(`n2${key}`, value);
+        }),
+    }),
+    {
+      nodes: 2,
+      rate: 500,
+      workload: "unique-register",
+      expect: "converges",
+      set: { "workload.keys": 1000 },
+    },
+    {
+      trials: [CALM, CALM],
+      observer: {
+        phase(name) {
+          isTrial = name === "run";
+          isFinal = name === "final";
+        },
+      },
+    },
+  );
+
+  expect([verdict.status, verdict.lostWrites?.count]).toEqual(["invalid", 0]);
 });
