@@ -209,3 +209,13 @@ test("a sweep with a single setting says how to compare several", async () => {
   const { stderr } = await kvtestHere("sweep --list --mode quorum --write-quorum 2".split(" "));
   expect(stderr).toContain("only one setting");
 });
+
+test.each([
+  ["", true],
+  ["--rate 500", false],
+  ["--rate 50,500", false],
+  ["--simulate", false],
+])("a sweep with the flags '%s' says that it chooses a light load: %s", async (flags, isLight) => {
+  const { stderr, exitCode } = await kvtestHere(`sweep --list ${flags}`.trim().split(" "));
+  expect([exitCode, stderr.includes("--rate 100")]).toEqual([0, isLight]);
+});

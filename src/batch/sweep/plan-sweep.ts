@@ -48,6 +48,11 @@ export const WORKLOAD = "unique-register";
 export const KEYS = "50";
 /** A sweep has faults by default, because quorums matter only while some nodes are unreachable. */
 export const DEFAULT_FAULTS = ["partition", "kill"];
+/**
+ * The default rate of real processes. At the rate of a run, the nodes of a small store wait for the
+ * cores that they share, and all settings seem equally slow. Simulated nodes share nothing.
+ */
+export const RATE = "100";
 export const JOBS_MAX = 64;
 export const PROBLEMS_MAX = 20;
 
@@ -125,7 +130,8 @@ export async function planSweep(
 
   const settings = combineSettings(axes);
   const faults = chooseDefaultFaults(databases, { fixed: shared, settings, seed });
-  const fixed = { ...shared, ...faults };
+  const load = chooseDefaultRate(databases, { fixed: shared, settings, seed });
+  const fixed = { ...shared, ...faults, ...load };
   const trials = equalizeTrials(databases, { fixed, settings, seed });
   const runs = addRefutations(databases, { fixed, settings, trials, seed });
   const tests = resolveSettings(databases, { ...runs, fixed, seed }, problems);
@@ -142,6 +148,7 @@ export async function planSweep(
   if ("nemesis" in faults) {
     log(`no fault is named, so adding --nemesis ${faults["nemesis"].replaceAll(",", "+")}`);
   }
+  if ("rate" in load) log(`no rate is named, so adding --rate ${RATE}`);
 
   const given = [
     ...args,
@@ -213,6 +220,21 @@ function chooseDefaultFaults(
     ),
   );
   return possible.length === 0 ? {} : { nemesis: possible.join() };
+}
+
+/** Nothing is added to a simulation, or if the user or a definition names a rate. */
+function chooseDefaultRate(
+  databases: Databases,
+  { fixed, settings, seed }: Pick<SweepPlan, "fixed" | "settings" | "seed">,
+): Setting {
+  const needsRate = settings.every((setting) => {
+    const resolved = resolveSetting(databases, { ...fixed, ...setting }, seed);
+    if (!resolved.ok) return false;
+
+    const { test, loaded, database } = resolved.value;
+    return !test.simulated && (loaded.options["rate"] ?? database.defaults["rate"]) === undefined;
+  });
+  return needsRate ? { rate: RATE } : {};
 }
 
 /**

@@ -118,7 +118,7 @@ export function tabulateSweep({ settings, plan, faults }: SweepSummary): SweepTa
   if (busy.length > 0) {
     marks.push([
       `times of ${formatList(busy)}`,
-      "they may be too long, because this machine was at times too busy to run kvtest",
+      "they may be too long, because this machine was at times too busy; lower --rate",
     ]);
   }
   return { head, rows, marks, legend };
