@@ -276,7 +276,7 @@ const OWN = [1, 2, 3].map((w) => ({
 test("no setting of a database that promises nothing is called safe", async () => {
   const report = sweep({ nemesis: "kill" }, OWN, await defineStore());
   expect(report.text).toMatchInlineSnapshot(
-    `"Try WRITE_QUORUM=2, but no setting guarantees fresh reads and durable writes. WRITE_QUORUM=2 is the best setting in which no violation of that was seen, which does not make it safe: stale reads are not ruled out (not seen in 1,000 operations) and lost writes are not ruled out (not seen in 1,000 operations). 2 settings meet the goal equally well. This one is the fastest among those that survive the most failures."`,
+    `"Try WRITE_QUORUM=2, but no setting guarantees fresh reads and durable writes. WRITE_QUORUM=2 is the best setting in which no violation of that was seen, which does not make it safe: stale reads are not ruled out (not seen in 1,000 reads) and lost writes are not ruled out (not seen in 1,000 writes). 2 settings meet the goal equally well. This one is the fastest among those that survive the most failures."`,
   );
   const page = await renderSweep(report);
   expect(page).toContain('<a href="runs/run-0/report.html"><span class="verdict invalid">');

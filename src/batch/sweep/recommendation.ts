@@ -240,7 +240,8 @@ function describeRisks(setting: SettingSummary): string {
 
     const isCount = property.count !== undefined;
     if (state === "not seen") {
-      const among = total === undefined ? "" : ` (not seen in ${formatCount(total, "operation")})`;
+      const unit = name === LOST ? "write" : "read";
+      const among = total === undefined ? "" : ` (not seen in ${formatCount(total, unit)})`;
       return `${isCount ? name : `violations of ${name}`} are not ruled out${among}`;
     }
     return isCount ? describeFinding(property) : `${name} was violated`;
