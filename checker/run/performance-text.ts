@@ -41,8 +41,9 @@ function findDoubt({ trials }: KindFigures): string | null {
 const mayBeLonger = (figures: KindFigures): boolean =>
   figures.isPartial ?? figures.isLowerBound ?? false;
 
+export const FEW_SAMPLES = "too few samples";
 /** Explains the mark of `formatLatency`. */
-export const FEW_SAMPLES_NOTE = "* too few samples";
+export const FEW_SAMPLES_NOTE = `* ${FEW_SAMPLES}`;
 
 /** Such as `4.2 ms`, or `> 500 ms` among timeouts, or `4.2 ms*` with too few samples. */
 export const formatLatency = ({ ms, isLowerBound, hasFewSamples }: LatencyValue): string =>

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { toCheckerName } from "../../checker/checker-names.js";
 import type { MeasuredRun } from "../../src/batch/sweep/figures.js";
 import { recommendSetting } from "../../src/batch/sweep/recommendation.js";
 import { chooseWalks } from "../../src/batch/sweep/run-tasks.js";
@@ -51,6 +52,7 @@ function countFindings(name: string, count: number | null): Score {
 
 const expectThat = (name: string, holds: boolean, detail = ""): Score => ({
   name,
+  checker: toCheckerName(name),
   status: holds ? "valid" : "invalid",
   answer: holds ? "yes" : "no",
   detail,

@@ -4,8 +4,6 @@
  */
 
 import { formatPercent } from "../../../checker/base/text.js";
-import { parseConsistencyName } from "../../../checker/consistency/models.js";
-import { READS_AGREE } from "../../../checker/run/convergence.js";
 import { parseExpectation } from "../../core/expectation.js";
 import type { Guarantees } from "../../core/guarantees.js";
 import { joinScores, LOST, type Score, STALE } from "../../diagnosis/scorecard.js";
@@ -25,6 +23,9 @@ export interface Property extends Score {
   readonly example: (SweepTask & { readonly dir: string | null }) | null;
 }
 
+/** What a row is about. The name of a limit is the text of the user. */
+type Subject = Pick<Score, "name" | "checker">;
+
 export interface SettingRuns {
   readonly runs: readonly MeasuredRun[];
   /** What the setting guarantees under each choice of faults. */
@@ -40,22 +41,26 @@ export function judgeProperties(
   const expected = listExpected(plan, rows);
 
   // A weaker model that only some settings promise was not checked for the others.
-  const names = [...new Set([...rows.map(({ name }) => name), ...expected])].filter(
-    (name) => expected.includes(name) || name === "linearizable" || !isModel(name),
+  const compared = rows.filter(
+    ({ name, checker }) =>
+      checker !== "consistency" || name === "linearizable" || expected.includes(name),
   );
+  const names = [...new Set([...compared.map(({ name }) => name), ...expected])];
+
+  const findRow = (name: string): Subject => rows.find((row) => row.name === name) ?? { name };
 
   // A promise that one setting broke is worth nothing for the others.
   const broken = settings.flatMap((setting) =>
     names
       .filter((name) => setting.runs.some((run) => violates(run, name)))
-      .map((name) => findGuarantee(name, setting)),
+      .map((name) => findGuarantee(findRow(name), setting)),
   );
 
   return settings.map((setting) =>
     names.map((name) => {
-      const guarantee = findGuarantee(name, setting);
+      const guarantee = findGuarantee(findRow(name), setting);
       const property = judgeProperty(name, setting, broken.includes(guarantee) ? null : guarantee);
-      return { ...property, isExpected: expected.includes(name) };
+      return { ...property, checker: findRow(name).checker, isExpected: expected.includes(name) };
     }),
   );
 }
@@ -67,12 +72,10 @@ export function judgeProperties(
  */
 function listExpected(plan: SweepPlan, rows: readonly Score[]): readonly string[] {
   const hasRegisters = rows.some(({ name }) => name === STALE);
-  const isNeeded = ({ name, isExpected }: Score): boolean => {
+  const isNeeded = ({ name, checker, isExpected }: Score): boolean => {
     if (plan.fixed["expect"] !== undefined) return isExpected;
     if (name === STALE || name === LOST) return true;
-    return (
-      isExpected && !["converges", READS_AGREE].includes(name) && !(hasRegisters && isModel(name))
-    );
+    return isExpected && checker !== "converges" && !(hasRegisters && isModel(checker));
   };
 
   const names = rows.filter(isNeeded).map(({ name }) => name);
@@ -104,7 +107,7 @@ function judgeProperty(name: string, { runs }: SettingRuns, guarantee: string | 
   let state: Property["state"] = "not seen";
   if (guarantee !== null) state = "guaranteed";
   else if (score.status !== "valid") state = "not measured";
-  else if (findNeeded(name) === "limit") state = "met";
+  else if (findNeeded(score) === "limit") state = "met";
 
   return { ...score, state, guarantee, example: null };
 }
@@ -136,13 +139,13 @@ export const measureHarm = ({ name, count = 0, among, total = 1 }: Property): nu
 /** What theory guarantees, in the words of `--expect`. Linearizability includes the others. */
 export function formatGuarantees(properties: readonly Property[]): string {
   const guaranteed = properties.filter(({ guarantee }) => guarantee !== null);
-  const words = new Set(guaranteed.map(({ name }) => findNeeded(name)));
+  const words = new Set(guaranteed.map(findNeeded));
   return words.has("linearizable") ? "linearizable" : [...words].join(", ") || "nothing";
 }
 
 /** Returns why the setting guarantees the property under each choice of faults, or else null. */
-function findGuarantee(name: string, { guarantees }: SettingRuns): string | null {
-  const needed = findNeeded(name);
+function findGuarantee(subject: Subject, { guarantees }: SettingRuns): string | null {
+  const needed = findNeeded(subject);
   if (needed === null || needed === "limit") return null;
 
   const reasons = guarantees.map((one) => one[needed]);
@@ -153,7 +156,10 @@ function findGuarantee(name: string, { guarantees }: SettingRuns): string | null
  * Returns the guarantee that implies a property, "limit" if a measurement is enough, or null if
  * kvtest knows no such guarantee.
  */
-function findNeeded(name: string): "fresh" | "durable" | "linearizable" | "limit" | null {
+function findNeeded({
+  name,
+  checker,
+}: Subject): "fresh" | "durable" | "linearizable" | "limit" | null {
   if (name === STALE) return "fresh";
   if (name === LOST) return "durable";
 
@@ -165,9 +171,9 @@ function findNeeded(name: string): "fresh" | "durable" | "linearizable" | "limit
   }
 
   // Linearizability implies every model of registers.
-  return isModel(name) ? "linearizable" : null;
+  return isModel(checker) ? "linearizable" : null;
 }
 
-/** Whether a row of the scorecard is about consistency models. */
-const isModel = (name: string): boolean =>
-  name.split(", ").every((model) => parseConsistencyName(model).kind !== "problem");
+/** Whether a checker decides consistency models of registers. */
+const isModel = (checker: Score["checker"]): boolean =>
+  checker === "linearizable" || checker === "consistency";

@@ -9,7 +9,6 @@
 import { basename, join } from "node:path";
 import { setTimeout } from "node:timers/promises";
 import { formatList } from "../../../checker/base/text.js";
-import { READS_AGREE } from "../../../checker/run/convergence.js";
 import type { Learned, RunObserver } from "../../core/observer.js";
 import type { ResolvedTest } from "../../core/resolved-test.js";
 import { UsageError } from "../../core/usage-error.js";
@@ -263,9 +262,7 @@ class RunningSweep {
     const hasDiverged = readFinished(dir, runFigures)
       .filter(({ setting }) => setting === measured)
       .flatMap(({ result }) => result?.scorecard ?? [])
-      .some(
-        ({ name, status }) => ["converges", READS_AGREE].includes(name) && status === "invalid",
-      );
+      .some(({ checker, status }) => checker === "converges" && status === "invalid");
     return { learned: this.#learned.get(measured), hasDiverged };
   }
 

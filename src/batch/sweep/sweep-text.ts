@@ -11,7 +11,7 @@ import {
 } from "../../../checker/base/text.js";
 import {
   describeTrialService,
-  FEW_SAMPLES_NOTE,
+  FEW_SAMPLES,
   formatLatency,
   hidesOutage,
   NOT_MEASURED,
@@ -102,7 +102,7 @@ export function tabulateSweep({ settings, plan, faults }: SweepSummary): SweepTa
   }
 
   const marks = explainOpenCells(settings, failures);
-  if (rows.flat().some((cell) => cell.endsWith(SO_FAR))) {
+  if (settings.some((one) => one.properties.some((property) => awaitsWalks(property, one)))) {
     const why = settings.some(({ walks }) => walks === "left out")
       ? '; a setting that misses the goal and has no "yes" left gets none'
       : "";
@@ -111,9 +111,8 @@ export function tabulateSweep({ settings, plan, faults }: SweepSummary): SweepTa
       `it held under load, but walks (many outages in a row) may refute it${why}`,
     ]);
   }
-  if (rows.flat().some((cell) => cell.endsWith("s*"))) {
-    marks.push(["*", FEW_SAMPLES_NOTE.replace(/^\* /, "")]);
-  }
+  const kinds = settings.flatMap(({ read, write }) => [read, write]);
+  if (kinds.some(({ latency }) => latency?.p50.hasFewSamples)) marks.push(["*", FEW_SAMPLES]);
   const busy = settings.filter(({ wasBusy }) => wasBusy).map(({ name }) => name);
   if (busy.length > 0) {
     marks.push([
@@ -124,10 +123,13 @@ export function tabulateSweep({ settings, plan, faults }: SweepSummary): SweepTa
   return { head, rows, marks, legend };
 }
 
-/** Marks an answer that the walks of its setting have not put to the test. */
-function formatAnswer(property: Property, { walks }: SettingSummary): string {
+/** Whether the walks of its setting have not put a good answer to the test. */
+const awaitsWalks = ({ status }: Property, { walks }: SettingSummary): boolean =>
+  status === "valid" && walks !== "done";
+
+function formatAnswer(property: Property, setting: SettingSummary): string {
   const answer = formatProperty(property);
-  return property.status === "valid" && walks !== "done" ? `${answer} ${SO_FAR}` : answer;
+  return awaitsWalks(property, setting) ? `${answer} ${SO_FAR}` : answer;
 }
 
 /** The row of one setting as a line that needs no head, for the time before the table. */
