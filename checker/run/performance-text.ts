@@ -174,7 +174,14 @@ export type TrialServices = readonly Pick<
  * Answers "was it available?" with the worst of the runs: `yes`, `after 350 ms`, `writes stop`.
  * Empty: not measured.
  */
-export function describeTrialService(reads: TrialServices, writes: TrialServices): string {
+export const describeTrialService = (reads: TrialServices, writes: TrialServices): string =>
+  assessTrialService(reads, writes).available;
+
+/** The answer of `describeTrialService`, and whether it names a pause or a stop. */
+export function assessTrialService(
+  reads: TrialServices,
+  writes: TrialServices,
+): { available: string; hasPause?: true; hasStop?: true } {
   const kinds = Object.entries({ reads, writes }).flatMap(([name, runs]) => {
     const outages = runs.flatMap(({ longestOutageMs }) => longestOutageMs ?? []);
     const hasStopped = runs.some((run) => run.hasStopped);
@@ -186,14 +193,16 @@ export function describeTrialService(reads: TrialServices, writes: TrialServices
     const isUnknown = !hasStopped && runs.some((run) => run.hasStopped === null);
     return { name: name + nameKeys(isPartial), hasStopped, isUnknown, isPartial, ms };
   });
-  if (kinds.length === 0) return "";
+  if (kinds.length === 0) return { available: "" };
   const isOpen = (runs: TrialServices): boolean =>
     hidesOutage(runs) && !runs.some(({ hasStopped }) => hasStopped);
-  if (isOpen(reads) || isOpen(writes)) return `? (${STALLED})`;
+  if (isOpen(reads) || isOpen(writes)) return { available: `? (${STALLED})` };
 
   const stopped = kinds.filter(({ hasStopped }) => hasStopped).map(({ name }) => name);
   const undecided = [...reads, ...writes].find(({ hasStopped }) => hasStopped === null);
-  if (undecided && stopped.length === 0) return `? (${undecided.stall ? STALLED : NOT_RETRIED})`;
+  if (undecided && stopped.length === 0) {
+    return { available: `? (${undecided.stall ? STALLED : NOT_RETRIED})` };
+  }
 
   const paused = kinds.filter(
     ({ hasStopped, isUnknown, ms }) => !hasStopped && !isUnknown && ms > 0,
@@ -213,10 +222,16 @@ export function describeTrialService(reads: TrialServices, writes: TrialServices
   if (paused.length === 2) {
     parts.push(paused.every(({ isPartial }) => isPartial) ? `${after} for some keys` : after);
   }
-  if (parts.length > 0) return parts.join(", ");
+  if (parts.length > 0) {
+    return {
+      available: parts.join(", "),
+      ...(paused.length > 0 && { hasPause: true }),
+      ...(stopped.length > 0 && { hasStop: true }),
+    };
+  }
 
-  if (kinds.length === 2) return "yes";
-  return kinds[0]!.name === "reads" ? "reads yes, writes ?" : "reads ?, writes yes";
+  if (kinds.length === 2) return { available: "yes" };
+  return { available: kinds[0]!.name === "reads" ? "reads yes, writes ?" : "reads ?, writes yes" };
 }
 
 /** The trial of the longest outage, or in a single trial the faults that it overlaps. */

@@ -47,6 +47,10 @@ export const tableRowSchema = z.object({
     .readonly(),
   /** Such as `yes` or `writes stop`; empty if that was not measured. */
   available: z.string(),
+  /** Set if that names an outage which ended before the fault did. */
+  hasPause: z.literal(true).optional(),
+  /** Set if it names one which lasted until the fault ended. */
+  hasStop: z.literal(true).optional(),
 });
 
 export const tableSchema = z.object({

@@ -8,7 +8,7 @@ import { nameProperty } from "../../checker/judge.js";
 import { READS_AGREE } from "../../checker/run/convergence.js";
 import { measurePerformance } from "../../checker/run/performance.js";
 import type { OperationKind } from "../../checker/run/performance-details.js";
-import { describeTrialService } from "../../checker/run/performance-text.js";
+import { assessTrialService } from "../../checker/run/performance-text.js";
 import {
   listTrials,
   type RecordedTrial,
@@ -142,6 +142,11 @@ export function tabulateTrials(
 
     const listServices = (kind: OperationKind) =>
       measurePerformance(history)[kind]?.trials.filter((trial) => trial.name === name) ?? [];
+    const service = isMeasured
+      ? assessTrialService(listServices("read"), listServices("write"))
+      : null;
+    const unmeasured = runs[0]!.isWalk ? "? (no load)" : "? (too few requests; raise --rate)";
+
     const own = facts.filter(({ index }) => isWithin(index));
     const hasNoEffect = own.length > 0 && own.every(({ effective }) => effective === false);
     const remarks = [...new Set(runs.flatMap(describeCast)), ...(hasNoEffect ? ["no effect"] : [])];
@@ -151,10 +156,8 @@ export function tabulateTrials(
       cells: columns
         .map(judgeCell)
         .map((cell) => (cell.status === "valid" && isIdle(evidence.verdict) ? UNDECIDED : cell)),
-      available: isMeasured
-        ? describeTrialService(listServices("read"), listServices("write")) ||
-          (runs[0]!.isWalk ? "? (no load)" : "? (too few requests; raise --rate)")
-        : "",
+      ...service,
+      available: service === null ? "" : service.available || unmeasured,
     };
   });
 
@@ -295,13 +298,13 @@ export function listTableCells({ columns, rows }: TrialTable): readonly (readonl
 export function explainTable({ columns, rows }: TrialTable, showsAvailable = true): string {
   const notes: string[] = [];
   if (columns.some(({ isRequired }) => !isRequired)) notes.push("* not required");
-  if (rows.some(({ cells }) => cells.some(({ text }) => text === UNDECIDED.text))) {
+  if (rows.some(({ cells }) => cells.some(({ status }) => status === "unknown"))) {
     notes.push("? the history proves neither yes nor no for this trial");
   }
-  if (showsAvailable && rows.some(({ available }) => available.includes("after"))) {
+  if (showsAvailable && rows.some(({ hasPause }) => hasPause)) {
     notes.push('"after" gives the longest outage');
   }
-  if (showsAvailable && rows.some(({ available }) => available.includes("stop"))) {
+  if (showsAvailable && rows.some(({ hasStop }) => hasStop)) {
     notes.push('"stop" is an outage that lasted until the fault ended');
   }
   if (rows.some(({ name }) => name === WALK)) {

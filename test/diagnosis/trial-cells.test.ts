@@ -3,6 +3,7 @@
 import { expect, test } from "vitest";
 import { type CheckerName, toCheckerName } from "../../checker/checker-names.js";
 import type { RunVerdict } from "../../checker/judge.js";
+import { assessTrialService } from "../../checker/run/performance-text.js";
 import type { LostWrites, Validity } from "../../checker/verdict.js";
 import type { PlacedSymptom } from "../../src/diagnosis/symptoms.js";
 import {
@@ -287,7 +288,8 @@ test("a walk is explained under a table that has it", () => {
 test("only the marks that a table has are explained", () => {
   const explain = (...checks: Check[]) =>
     explainTable(tabulate([check("set", "valid"), ...checks], { expectedChecks: ["set"] })!);
-  const stopped = withAvailability("yes", "writes stop");
+  const service = assessTrialService([], [{ longestOutageMs: 900, hasStopped: true }]);
+  const stopped = { columns: [], rows: [{ name: "a", trial: "a", cells: [], ...service }] };
 
   expect(explain()).toBe("");
   expect(explain(fresh("valid", [0, 9], [0, 0]))).toMatchInlineSnapshot(
