@@ -370,3 +370,9 @@ export const setting = <const Help extends string, const Word extends string>(
   help: Help,
   values: readonly [Word, ...Word[]],
 ): Option<Help, Spelt<Word>, Word> => option(help, choice(values), { default: values[0] });
+
+/** Says what is wrong with a field. The reader of a file may add the line of that field. */
+export type DescribeField = (path: readonly PropertyKey[], message: string) => string;
+
+export const describeByPath: DescribeField = (path, message) =>
+  `${path.join(".") || "default export"}: ${message}`;

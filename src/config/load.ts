@@ -27,8 +27,6 @@ import {
 import { findSuiteFile, locateIn, readConfigFile } from "./read-file.js";
 import { isTest, splitTest, type Test } from "./test.js";
 
-type Locate = DefinitionSource["locate"];
-
 const MAELSTROM_PREFIX = "maelstrom:";
 const NAMES = [REFERENCE, ...DATABASES.keys(), `${MAELSTROM_PREFIX}PROGRAM`].join(", ");
 
@@ -41,8 +39,7 @@ const hasFunctions = (value: unknown): boolean =>
   (typeof value === "object" && value !== null && Object.values(value).some(hasFunctions));
 
 /** Where a test or a database was named. */
-interface Place {
-  readonly locate?: Locate;
+interface Place extends Pick<DefinitionSource, "locate" | "describeField"> {
   /**
    * The files that are being loaded, to detect a file that names itself as its database. Default:
    * none.
@@ -87,7 +84,7 @@ export const addParts = (
 export async function loadDatabase(
   given: unknown,
   cwd: string,
-  { locate, outer }: Place = {},
+  { locate, describeField, outer }: Place = {},
 ): Promise<ParseResult<TestSource>> {
   // `portable` is what another process can load the database from, or null if there is nothing.
   const succeed = (
@@ -123,13 +120,14 @@ export async function loadDatabase(
     const known = [...DATABASES].find(([, builtIn]) => builtIn === preset)?.[0];
     if (known !== undefined) return loadDatabase(known, cwd);
 
-    const parsed = parseDefinition(preset === null ? given : preset());
+    const parsed = parseDefinition(preset === null ? given : preset(), describeField);
     if (!parsed.ok) return parsed;
     const source = {
       definition: preset ?? parsed.value,
       isBuiltIn: false,
       cwd: resolve(cwd),
       locate,
+      describeField,
     };
     return succeed(createDatabase(source, parsed.value.name), hasFunctions(given) ? null : given);
   }

@@ -11,8 +11,10 @@ import type { TestSource } from "../core/resolved-test.js";
 import { NAMED_NODES_MAX, NODES_MAX, nameNodes } from "../core/test-spec.js";
 import {
   choice,
+  type DescribeField,
   decimal,
   defineType,
+  describeByPath,
   duration,
   findOption,
   formatValue,
@@ -203,22 +205,22 @@ export type TestOptions = Inputs<typeof TEST_OPTIONS>;
  */
 export function normalizeOptions(
   given: object,
-  report: (problem: string, name: string) => void,
+  report: (problem: string) => void,
+  describeField: DescribeField = describeByPath,
 ): GivenOptions {
   const options = new Map<string, unknown>();
   for (const [written, value] of Object.entries(given)) {
     if (value === undefined) continue;
 
     const name = findOption(TEST_OPTIONS, written);
-    const reportHere = (problem: string): void => report(problem, written);
     if (name === undefined) {
       const known = Object.keys(TEST_OPTIONS).map(toKebabCase).join(", ");
-      reportHere(`${written}: unknown option (expected one of ${known})`);
+      report(describeField([written], `unknown option (expected one of ${known})`));
     } else if (options.has(name)) {
-      reportHere(`${written}: is set twice`);
+      report(describeField([written], "is set twice"));
     } else {
       const hasPairs = name === "set" || name === "nodeCommand";
-      options.set(name, hasPairs ? readPairs(name, value, reportHere) : value);
+      options.set(name, hasPairs ? readPairs(name, value, report) : value);
     }
   }
   return Object.fromEntries(options);

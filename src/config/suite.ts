@@ -11,7 +11,7 @@ import { quoteArgument } from "../core/quote-argument.js";
 import type { Origin, ResolvedTest, TestSource } from "../core/resolved-test.js";
 import type { SuiteTestReference } from "../core/test-spec.js";
 import { requireValue, UsageError } from "../core/usage-error.js";
-import type { Given } from "../option.js";
+import type { DescribeField, Given } from "../option.js";
 import { REFERENCE } from "../reference/reference.js";
 import { listFurtherTests } from "./further-tests.js";
 import { addParts, isSingleTest, loadDatabase } from "./load.js";
@@ -139,20 +139,12 @@ const SEEDS_APART = 1009;
  */
 export async function loadSuite(given: string | undefined, seed: number): Promise<Suite> {
   const { file, tests, problems, report } = await readSuite(given);
-  const planned = tests.flatMap(({ loaded, definition, ...test }, i): SuiteTest | [] => {
+  const planned = tests.flatMap(({ loaded, ...test }, i): SuiteTest | [] => {
     if (loaded === null) return [];
 
     const plan = resolveTest(loaded, (seed + i * SEEDS_APART) % 2 ** 32);
     if (!plan.ok) {
-      for (const problem of plan.problems) {
-        // Some mistakes in a definition show only once the options have decided on its nodes.
-        const { path, message } = splitField(problem);
-        if (definition.fields.includes(path[0] ?? "")) {
-          report([...definition.path, ...path], message);
-        } else {
-          report(["tests", i, "run"], problem);
-        }
-      }
+      for (const problem of plan.problems) report(["tests", i, "run"], problem);
       return [];
     }
     return {
@@ -223,7 +215,8 @@ async function readSuite(given = ".") {
   const problems: string[] = [];
   // A file that exports one test is a suite too.
   const isOneTest = isSingleTest(read.data);
-  const report: Report = (written, message) => {
+  const located = new Set<string>();
+  const describeField: DescribeField = (written, message) => {
     // The test that a suite without tests implies has no place in the file.
     const isImplied =
       written[0] === "tests" && !isOneTest && !Object.hasOwn(Object(read.data), "tests");
@@ -232,8 +225,17 @@ async function readSuite(given = ".") {
     const field = formatPath(path);
     const linePrefix = line === null ? "" : `line ${line}: `;
     const fieldPrefix = field === "" ? "" : `${field}: `;
-    problems.push(linePrefix + fieldPrefix + message);
+    const problem = linePrefix + fieldPrefix + message;
+    located.add(problem);
+    return problem;
   };
+  const describeUnder =
+    (path: Path): DescribeField =>
+    (field, message) =>
+      describeField([...path, ...field], message);
+  // A problem that has come back with its own field keeps that place.
+  const report: Report = (path, problem) =>
+    void problems.push(located.has(problem) ? problem : describeField(path, problem));
 
   const parsed = suiteSchema.safeParse(
     isOneTest
@@ -247,12 +249,11 @@ async function readSuite(given = ".") {
     database: unknown,
     path: readonly (string | number)[],
   ): Promise<TestSource | null> => {
-    const loaded = await loadDatabase(database, cwd, { locate: locateIn(file, read, path) });
-    for (const problem of loaded.ok ? [] : loaded.problems) {
-      const field = splitField(problem);
-      if (typeof database === "object") report([...path, ...field.path], field.message);
-      else report(path, problem);
-    }
+    const loaded = await loadDatabase(database, cwd, {
+      locate: locateIn(file, read, path),
+      describeField: describeUnder(path),
+    });
+    for (const problem of loaded.ok ? [] : loaded.problems) report(path, problem);
     return loaded.ok ? loaded.value : null;
   };
 
@@ -264,10 +265,19 @@ async function readSuite(given = ".") {
     throw new UsageError(`invalid suite ${file}:`, problems);
   }
 
+  const readRun = (run: Given = {}, path: Path) => {
+    for (const [name, place] of MISPLACED) if (name in run) report([...path, name], place);
+
+    const found: string[] = [];
+    const parts = splitTest(omit(run, [...MISPLACED.keys()]), found, describeUnder(path));
+    for (const problem of found) report(path, problem);
+    return parts;
+  };
+
   const suite = parsed.data;
   const common = {
     loaded: await load(suite.database ?? REFERENCE, ["database"]),
-    parts: readRun(suite.run, ["run"], report),
+    parts: readRun(suite.run, ["run"]),
   };
 
   const listed: NonNullable<typeof suite.tests> = suite.tests ?? [implyTest(common.parts.options)];
@@ -292,7 +302,7 @@ async function readSuite(given = ".") {
       test.database === undefined
         ? common.loaded
         : await load(test.database, ["tests", i, "database"]);
-    const own = readRun(test.run, ["tests", i, "run"], report);
+    const own = readRun(test.run, ["tests", i, "run"]);
     const expect = readExpectations(test.expect, ["tests", i, "expect"], report);
     if (expect !== undefined && own.options["expect"] !== undefined) {
       report(["tests", i, "run", "expect"], "is set twice");
@@ -312,10 +322,6 @@ async function readSuite(given = ".") {
     tests.push({
       name,
       loaded,
-      definition: {
-        path: test.database === undefined ? ["database"] : ["tests", i, "database"],
-        fields: Object.keys(test.database ?? suite.database ?? {}),
-      },
       expect,
       expected,
       unknown,
@@ -325,12 +331,6 @@ async function readSuite(given = ".") {
     });
   }
   return { file, tests, problems, report, hasList: suite.tests !== undefined };
-}
-
-/** The problems of a definition begin with their field. The path of any other problem is empty. */
-function splitField(problem: string) {
-  const [, field, message = problem] = /^([\w.-]+): (.*)$/s.exec(problem) ?? [];
-  return { path: field?.split(".") ?? [], message };
 }
 
 /** Formats a path like `tests[0].run`. */
@@ -358,20 +358,6 @@ const MISPLACED: ReadonlyMap<string, string> = new Map([
     (name) => [name, "not supported in a suite (use kvtest run)"] as const,
   ),
 ]);
-
-/** Reads the options under `run`, and reports each problem at the option that it names. */
-function readRun(run: Given = {}, path: Path, report: Report) {
-  for (const [name, place] of MISPLACED) if (name in run) report([...path, name], place);
-
-  const problems: string[] = [];
-  const parts = splitTest(omit(run, [...MISPLACED.keys()]), problems);
-  for (const problem of problems) {
-    const name = Object.keys(run).find((option) => problem.startsWith(`${option}: `));
-    if (name === undefined) report(path, problem);
-    else report([...path, name], problem.slice(`${name}: `.length));
-  }
-  return parts;
-}
 
 function readExpectations(
   expect: readonly string[] | string | undefined,

@@ -10,7 +10,7 @@ import type { DrawnKind } from "../../nemesis/schedule/draw-faults.js";
 import { NODE_NAME } from "../../nemesis/system.js";
 import type { TestSource } from "../core/resolved-test.js";
 import type { DatabaseDefinition } from "../database/definition.js";
-import { findPresetCall, formatValue } from "../option.js";
+import { type DescribeField, describeByPath, findPresetCall, formatValue } from "../option.js";
 import type { ReferenceStore } from "../reference/reference.js";
 import type { Workload } from "../workload/workload.js";
 import type { FaultSource } from "./faults.js";
@@ -137,6 +137,7 @@ const ownParts = z.object({
 export function splitTest(
   test: Omit<Test, "database">,
   problems: string[],
+  describeField: DescribeField = describeByPath,
 ): Pick<TestSource, "workload" | "checkers" | "options"> {
   const { workload, nemesis, faults: given, checkers: added, ...rest } = test;
   for (const preset of [workload, nemesis, given].flat()) {
@@ -155,7 +156,7 @@ export function splitTest(
   const own = typeof workload === "object" && call === undefined ? workload : undefined;
 
   const issues = ownParts.safeParse({ workload: own, checkers: added }).error?.issues ?? [];
-  problems.push(...issues.map(({ path, message }) => `${path.join(".")}: ${message}`));
+  problems.push(...issues.map(({ path, message }) => describeField(path, message)));
   const ownCheckers = issues.length > 0 ? [] : [...(own?.checkers ?? []), ...(added ?? [])];
   if (new Set(ownCheckers.map((checker) => checker.name)).size < ownCheckers.length) {
     problems.push("checkers: two have the same name");
@@ -173,7 +174,7 @@ export function splitTest(
     set: { ...Object.fromEntries(workloadSettings), ...collectFaultSettings(kinds, problems) },
   };
 
-  const options = normalizeOptions(rest, (problem) => problems.push(problem));
+  const options = normalizeOptions(rest, (problem) => problems.push(problem), describeField);
   return {
     workload: own,
     checkers: ownCheckers,

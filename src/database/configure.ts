@@ -16,6 +16,7 @@ import { hasContainers, listNodes, resolveNode } from "../cluster/node-definitio
 import type { ConfiguredDatabase, DatabaseSupport, Placement, Promised } from "../core/database.js";
 import { addSecrets, HIDDEN, hideSecrets, isSecretName, showValues } from "../core/secrets.js";
 import { NODES_MAX, nameNodes, type TestSpec } from "../core/test-spec.js";
+import type { DescribeField } from "../option.js";
 import { choice, formatValue, type Given, integer, parseValue, readSettings } from "../option.js";
 import { listActions } from "./actions.js";
 import {
@@ -38,6 +39,8 @@ export interface DefinitionSource {
    * Finds the file and line of a field, such as "db.yaml:4". Absent if the definition has no file.
    */
   readonly locate?: (field: readonly string[]) => string;
+  /** Describes a mistake that is found before anything starts. Default: it names only the field. */
+  readonly describeField?: DescribeField;
 }
 
 /** A definition with its settings applied. */
@@ -101,7 +104,7 @@ export function applySettings(
   const { definition } = expanded.value;
   // What comes from a Compose file or a setting must be as valid as what was written.
   const { notes: _, ...translated } = definition;
-  const revalidated = parseDefinition(translated);
+  const revalidated = parseDefinition(translated, source.describeField);
   if (!revalidated.ok) {
     problems.push(...revalidated.problems);
     return null;
@@ -131,7 +134,7 @@ const DEFAULT_NODES = 3;
  * Chooses the names of the nodes and their network. Adds the options that conflict to `problems`.
  */
 export function placeNodes(
-  definition: DatabaseDefinition,
+  { definition, describeField }: ChosenDatabase,
   placement: Placement,
   problems: string[],
 ): Pick<ConfiguredDatabase, "nodes" | "network"> {
@@ -184,7 +187,7 @@ export function placeNodes(
     problems,
   );
   const nodes = named ?? placement.nodes ?? nameNodes(usualCount ?? DEFAULT_NODES);
-  problems.push(...findNodeProblems(definition, nodes));
+  problems.push(...findNodeProblems(definition, nodes, describeField));
 
   const needsThisMachine =
     nodes.some((node) => resolveNode(definition, node).port !== undefined) ||

@@ -87,9 +87,7 @@ export function createDatabase(source: DefinitionSource, name: string): Database
         : (applySettings(source, settings, {}, [])?.undeclared ?? []),
     configure(settings, placement, problems) {
       const chosen = applySettings(source, settings, placement, problems);
-      return (
-        chosen && configure(chosen, placeNodes(chosen.definition, placement, problems), meanings)
-      );
+      return chosen && configure(chosen, placeNodes(chosen, placement, problems), meanings);
     },
     listChoices(settings) {
       const chosen = applySettings(source, settings, {}, []);

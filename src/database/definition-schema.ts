@@ -16,7 +16,7 @@ import type { Address, Endpoint } from "../core/endpoint.js";
 import { code, explainUnknownField, type Parsed } from "../core/fields.js";
 import { NETWORKS } from "../core/network.js";
 import { NODES_MAX, type ParseResult } from "../core/test-spec.js";
-import { type Duration, toMilliseconds } from "../option.js";
+import { type DescribeField, type Duration, describeByPath, toMilliseconds } from "../option.js";
 import { WORKLOADS } from "../workload/presets.js";
 import { actionsSchema } from "./actions.js";
 import type { ClientWith } from "./database-client.js";
@@ -382,12 +382,13 @@ export const databaseDefinition = z
  * Validates a definition. `input` is the default export of a module, the content of a YAML file, or
  * what `define` returned.
  */
-export function parseDefinition(input: unknown): ParseResult<DatabaseDefinition> {
+export function parseDefinition(
+  input: unknown,
+  describeField: DescribeField = describeByPath,
+): ParseResult<DatabaseDefinition> {
   const parsed = databaseDefinition.safeParse(input, { error: explainUnknownField });
   if (parsed.success) return { ok: true, value: parsed.data };
-  const problems = parsed.error.issues.map(
-    ({ path, message }) => `${path.join(".") || "default export"}: ${message}`,
-  );
+  const problems = parsed.error.issues.map(({ path, message }) => describeField(path, message));
   return { ok: false, problems };
 }
 

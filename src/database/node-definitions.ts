@@ -26,6 +26,7 @@ import {
 import { readInput } from "../core/inputs.js";
 import { addSecrets, declareSecrets, showValues } from "../core/secrets.js";
 import type { ParseResult } from "../core/test-spec.js";
+import { type DescribeField, describeByPath } from "../option.js";
 import { listActionSteps } from "./actions.js";
 import { ANY_NODE, toLaunchTemplate } from "./after-start.js";
 import { translateCompose } from "./compose/compose.js";
@@ -357,6 +358,7 @@ export function needsNamespaces(definition: DatabaseDefinition, names: readonly 
 export function findNodeProblems(
   definition: DatabaseDefinition,
   tested: readonly string[],
+  describeField: DescribeField = describeByPath,
 ): readonly string[] {
   if (definition.attach !== undefined && definition.afterStart !== undefined) {
     return ["afterStart cannot be combined with a cluster that runs already"];
@@ -386,7 +388,10 @@ export function findNodeProblems(
     for (const other of earlier) for (const next of listEarlier(other)) earlier.add(next);
     if (earlier.has(node.name)) {
       problems.add(
-        `nodes.${node.name}.after: it waits for itself, through ${[...earlier].join(", ")}`,
+        describeField(
+          ["nodes", node.name, "after"],
+          `it waits for itself, through ${[...earlier].join(", ")}`,
+        ),
       );
     }
 
@@ -398,7 +403,10 @@ export function findNodeProblems(
       const ofOtherNode = known.filter((name) => name === `${names[0]}.host`);
       const examples = [...general, ...ofOtherNode].map((name) => `{${name}}`);
       problems.add(
-        `${field}: unknown placeholder ${placeholder} (expected ${examples.join(" ")}, a name in "settings", or \\{ for a brace)`,
+        describeField(
+          field.split("."),
+          `unknown placeholder ${placeholder} (expected ${examples.join(" ")}, a name in "settings", or \\{ for a brace)`,
+        ),
       );
     };
     const checkPlaceholders = (field: string, template: LaunchTemplate): void => {

@@ -28,6 +28,6 @@ test("a pattern that is no regular expression is refused", async () => {
   const { exitCode, stderr } = await kvtestHere(["ci"], dir);
   expect(exitCode).toBe(254);
   expect(linesWith(stderr, "failOnLog")).toMatchInlineSnapshot(
-    `"line 10: database.failOnLog.0: "panic (": expected a regular expression, such as "panic:""`,
+    `"line 10: database.failOnLog[0]: "panic (": expected a regular expression, such as "panic:""`,
   );
 });
