@@ -44,6 +44,8 @@ export interface OptionMeta {
    * those of "pairs" are collected in an array.
    */
   readonly form?: "list" | "pairs";
+  /** Set for a duration or a range of them, which a program must write with a unit. */
+  readonly isTime?: boolean;
   readonly default?: string | number | boolean;
   /**
    * The section of the short help that shows the option. Without a group, the option is shown only
@@ -255,7 +257,7 @@ export const duration = ({ min, max }: Bounds, unit: "s" | "ms") =>
         min: min * MS_PER_UNIT[unit]!,
         max: max * MS_PER_UNIT[unit]!,
       }),
-  );
+  ).meta({ isTime: true });
 
 function toRange(low: number, high: number, bounds: Bounds): readonly [number, number] | undefined {
   return low <= high && within(low, bounds) !== undefined && within(high, bounds) !== undefined
@@ -281,7 +283,7 @@ export const timeRange = (bounds: Bounds) =>
         ? undefined
         : toRange(toMilliseconds(low, unit), toMilliseconds(high, "ms"), bounds);
     },
-  );
+  ).meta({ isTime: true });
 
 export const numberRange = (bounds: Bounds) =>
   defineType<Range<number>, readonly [number, number]>(
@@ -321,7 +323,7 @@ export const orWord = <const Word extends string, Input, Value>(
     readMeta(other).placeholder!.replace(">", `|${word}>`),
     (text) => `${other.safeParse(text).error?.issues[0]?.message}, or "${word}"`,
     (text) => (text === word ? null : other.safeParse(text).data),
-  );
+  ).meta({ isTime: readMeta(other).isTime });
 
 const splitList = (text: string): string[] => [
   ...new Set(text.split(",").map((part) => part.trim())),

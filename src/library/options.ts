@@ -1,8 +1,14 @@
 /** The options that the functions of the library share, and their validation for JavaScript. */
 
 import { invalidValue } from "../../checker/base/text.js";
+import { FAULT_SETTINGS } from "../config/faults.js";
+import { TEST_OPTIONS, WORKLOAD_PREFIX } from "../config/options.js";
 import { completeObserver, type ProgressObserver } from "../core/observer.js";
 import { UsageError } from "../core/usage-error.js";
+import { findOption, findPresetCall, type Option, type Options, readMeta } from "../option.js";
+import { REFERENCE } from "../reference/reference.js";
+import { findStoreSetting } from "../reference/settings.js";
+import { WORKLOADS } from "../workload/presets.js";
 
 /** Follows a run. Every method is optional. */
 export type Observer = Partial<ProgressObserver>;
@@ -39,20 +45,44 @@ export function requireKnownOptions<Given extends CallOptions>(
 /**
  * On the command line, a plain number is seconds for some options and ms for others, so a program
  * must say which it means.
- * @throws UsageError if one of these options is a time without a unit
+ * @throws UsageError if an option or a setting, or one of its compared values, is a time without a unit
  */
-export function requireUnits(options: object): void {
-  const problems = ["timeLimit", "timeout", "recoveryTimeout", "replicationDelay", "for"].flatMap(
-    (name) =>
-      [Reflect.get(options, name)]
-        .flat()
-        .map(String)
-        .filter((text) => /\d$/.test(text))
-        .map((text) =>
-          invalidValue(name, text, `expected a unit, as in "${text}s" or "${text}ms"`),
-        ),
+export function requireUnits(given: {
+  readonly database?: unknown;
+  readonly set?: object;
+  readonly for?: unknown;
+}): void {
+  const isTime = (option: Option | undefined) => option !== undefined && readMeta(option).isTime;
+  const times = [
+    ...Object.entries(given).filter(
+      ([name]) => name === "for" || isTime(lookUp(TEST_OPTIONS, name)),
+    ),
+    ...Object.entries(given.set ?? {}).filter(([name]) =>
+      isTime(findSetting(name, given.database)),
+    ),
+  ];
+
+  const problems = times.flatMap(([name, values]) =>
+    [values]
+      .flat()
+      .map(String)
+      .filter((text) => /\d$/.test(text))
+      .map((text) => invalidValue(name, text, `expected a unit, as in "${text}s" or "${text}ms"`)),
   );
   if (problems.length > 0) throw new UsageError("invalid options:", problems);
+}
+
+const lookUp = (options: Options, name: string): Option | undefined =>
+  options[findOption(options, name) ?? ""];
+
+/** The settings of a user's database are passed on as they are, so they are not found here. */
+function findSetting(name: string, database: unknown): Option | undefined {
+  if (name.startsWith(WORKLOAD_PREFIX)) {
+    const own = name.slice(WORKLOAD_PREFIX.length);
+    return [...WORKLOADS.values()].map(({ options }) => lookUp(options, own)).find(Boolean);
+  }
+  const isReference = (findPresetCall(database)?.name ?? database) === REFERENCE;
+  return lookUp(FAULT_SETTINGS, name) ?? (isReference ? findStoreSetting(name) : undefined);
 }
 
 /** @throws UsageError unless the test is an object */

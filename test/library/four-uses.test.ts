@@ -155,6 +155,10 @@ test.each<() => Promise<unknown>>([
   // @ts-expect-error
   () => runSweep({ ...STORE, compare: { timeout: ["1s", 500] } }),
   // @ts-expect-error
+  () => runTest({ ...STORE, nemesis: "delay", set: { "delay.latency": 5 } }),
+  // @ts-expect-error
+  () => runSweep({ ...STORE, nemesis: "delay", compare: { set: { "delay.latency": ["1s", 5] } } }),
+  // @ts-expect-error
   () => runSuite(writeSuite(), { for: 5 }),
   // @ts-expect-error
   () => runTest(STORE, { signal: new AbortController() }),
