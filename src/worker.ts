@@ -7,7 +7,7 @@ import { shareGuardian } from "./cluster/local-host.js";
 import { NodeStartError } from "./cluster/node.js";
 import { isForeignCode } from "./core/foreign-code.js";
 import type { PickTrial } from "./core/trial.js";
-import { isUsageError } from "./core/usage-error.js";
+import { isUsageError, UsageError } from "./core/usage-error.js";
 import { runResolvedTest } from "./harness/run-test.js";
 import {
   type CallerFunctions,
@@ -110,6 +110,7 @@ async function exitWith(outcome: JobOutcome): Promise<never> {
 function describeFailure(error: unknown): JobOutcome {
   const message = errorMessage(error);
   if (error instanceof NodeStartError) return { kind: "start", message };
+  if (error instanceof UsageError) return { kind: "usage", message, problems: error.problems };
   if (isUsageError(error)) return { kind: "usage", message };
   return { kind: "defect", message, stack: error instanceof Error ? error.stack : undefined };
 }

@@ -71,6 +71,7 @@ export type JobOutcome =
   | {
       readonly kind: "usage" | "start" | "defect";
       readonly message: string;
+      readonly problems?: readonly string[];
       readonly stack?: string;
     };
 
@@ -176,9 +177,10 @@ export class TestWorker {
 function readOutcome(outcome: JobOutcome): unknown {
   if (outcome.kind === "done") return outcome.result;
 
-  const { kind, message, stack } = outcome;
+  const { kind, message, problems = [], stack } = outcome;
   if (kind === "defect") throw Object.assign(new Error(message), { stack });
-  throw kind === "start" ? new NodeStartError(message) : new UsageError(message, []);
+  if (kind === "start") throw new NodeStartError(message);
+  throw Object.assign(new UsageError(message, []), { problems });
 }
 
 export const HAS_FUNCTIONS = "the test has functions, which another process cannot receive";

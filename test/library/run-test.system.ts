@@ -4,6 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, test } from "vitest";
+import { runTest, UsageError } from "../../src/index.js";
 import type { FinishedRun } from "../../src/run/result.js";
 import { freshDir, repoRoot } from "../cli/kvtest.js";
 import { HAS_NAMESPACES, kvtestAsUser } from "../cli/ordinary-user.js";
@@ -53,3 +54,16 @@ test.runIf(HAS_NAMESPACES)("a test with functions says that it got none", async 
     expect.stringContaining("the test has functions"),
   ]);
 });
+
+test.runIf(HAS_NAMESPACES)(
+  "a mistake that shows in the child process keeps its problems",
+  async () => {
+    const http = { ...DEFINITION.http, read: { path: "/{key}", value: "/nowhere" } };
+    const error = await runTest(
+      { database: { ...DEFINITION, http }, nodes: 1 },
+      { out: freshDir() },
+    ).catch((thrown) => thrown);
+    expect(error).toBeInstanceOf(UsageError);
+    expect(error.problems).toContainEqual(expect.stringContaining("http.read"));
+  },
+);
