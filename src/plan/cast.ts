@@ -189,7 +189,7 @@ export const IMPATIENT_MS = 50;
 /** Until `createNumbering` gives it an id, a fault is its own name. */
 export const inject = (fault: Fault): ActionOf<"inject"> => ({
   kind: "inject",
-  fault: fault,
+  fault,
   id: JSON.stringify(fault),
 });
 
