@@ -33,8 +33,7 @@ export function scoreLostWrites(lost: LostWrites | null): Row & Pick<CheckResult
 
   let checked = "of the acknowledged writes";
   if (total !== undefined) {
-    // A lost write may have been overwritten by another that is lost too.
-    checked = `of ${formatCount(total, "write")} that ${count === 0 ? "nothing" : "no surviving write"} overwrote`;
+    checked = `of ${formatCount(total, "write")} that had to survive`;
   } else if (invoked !== undefined && invoked.length < count) {
     checked = "or more; the final values do not show each write";
   }

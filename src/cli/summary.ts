@@ -47,7 +47,8 @@ export function formatSummary(run: Diagnosed, style: Style, isVerbose = false): 
   const isExpectationPlain = isValid || scorecard.every(({ isExpected }) => isExpected);
   const isLogShown = violations.some(({ violation }) => violation.checker === "logs");
   const exits = isValid ? verdicts.find(hasAllowedExits)?.because : undefined;
-  const situationTotal = reached === null ? "" : describeReached(reached);
+  const opening = reached?.totals === undefined ? "" : "the nodes had ";
+  const situationTotal = reached === null ? "" : opening + describeReached(reached);
   const situations = listSituationLines(reached).slice(1);
   const tested = findDetails(verdicts, "tested");
   const effects = describeEffects(tested?.faults.filter(({ began }) => began) ?? []);

@@ -188,7 +188,7 @@ test("a pass names the database and what was not tested, and leaves the rest to 
   const lines = brief.split("\n");
   expect(lines[0]).toMatch(/^VALID .*reference store.*leader.*: linearizable, converges$/);
   expect(brief).toMatch(/not tested one follower isolated, .* and \d+ more \(no time/);
-  expect(brief).toMatch(/^ {2}faults +1 took effect; 1 outage$/m);
+  expect(brief).toMatch(/^ {2}faults +1 took effect; the nodes had 1 outage$/m);
   const verbose = (await kvtestHere(["check", "runs/latest", "--verbose"], dir)).stdout.replaceAll(
     /\s+/g,
     " ",
