@@ -8,7 +8,7 @@
  */
 
 import { sumBy } from "es-toolkit";
-import { type Json, sameJson } from "../../checker/base/json.js";
+import { isArray, isObject, type Json, sameJson } from "../../checker/base/json.js";
 import { addTo, countEach } from "../../checker/base/lists.js";
 import { formatCount } from "../../checker/base/text.js";
 import { type CheckerName, isAmong } from "../../checker/checker-names.js";
@@ -171,7 +171,7 @@ export function listSymptoms(evidence: Evidence): readonly Symptom[] {
 
   // A lost write violates linearizability only if a read has missed that write.
   const losses = listLosses(misses, evidence);
-  const lossChecker = losses.some(({ miss }) => miss !== undefined) ? readChecker : undefined;
+  const lossChecker = losses.some(({ wasMissed }) => wasMissed) ? readChecker : undefined;
   const candidates: Candidate[] = [
     {
       checker: lossChecker ?? "durable",
@@ -299,21 +299,23 @@ function locateLoss(miss: Miss): Occurrence {
   };
 }
 
+interface Loss extends Occurrence {
+  /** Whether a read of a client has missed the write. */
+  readonly wasMissed: boolean;
+}
+
 /**
  * The writes that were missing when the keys were read back. Each loss is shown with a read that
  * missed the write.
  */
-function listLosses(
-  misses: readonly Miss[],
-  { history, verdict }: Evidence,
-): readonly Occurrence[] {
+function listLosses(misses: readonly Miss[], { history, verdict }: Evidence): readonly Loss[] {
   const byKey = new Map<string | null, Miss[]>();
   for (const miss of misses) addTo(byKey, miss.read.key, miss);
 
   // The losses are listed in the order of the comparisons that found them.
   const { lostAt = [], comparisons = [] } = findDetails(verdict.verdicts, "converges") ?? {};
   const foundAt = comparisons.flatMap(({ at, lost }) => Array<number>(lost ?? 0).fill(at));
-  return lostAt.flatMap((invoked, i): Occurrence | [] => {
+  return lostAt.flatMap((invoked, i): Loss | [] => {
     const to = foundAt[i] ?? history.events;
     const write = findOperation(history, invoked);
     if (write === null) return [];
@@ -327,11 +329,32 @@ function listLosses(
           read.invoked > endOf(write) &&
           (missed.invoked === invoked || source === null || endOf(source) < invoked),
       );
-    if (miss !== undefined) return locateLoss({ ...miss, write });
+
+    // If an earlier comparison still found the write at some node, that read was only stale.
+    const comparedAt = comparisons.findLast(({ at }) => at < to)?.at ?? -1;
+    if (miss && !isInDump(write, { from: miss.read.invoked, to: comparedAt }, history)) {
+      return { ...locateLoss({ ...miss, write }), wasMissed: true };
+    }
 
     const show = (): Example => showLoss(write, to, history);
-    return { from: invoked, to, at: to, count: 1, key: write.key, lost: write, show };
+    const wasMissed = miss !== undefined;
+    return { from: invoked, to, at: to, count: 1, key: write.key, lost: write, show, wasMissed };
   });
+}
+
+/** Whether a dump between these two events has the value of the write. */
+function isInDump(
+  write: Operation,
+  { from, to }: Pick<Occurrence, "from" | "to">,
+  { dumps = [] }: History,
+): boolean {
+  const hasValue = ({ result }: Operation): boolean => {
+    const held = isObject(result) ? (result[write.key!] ?? []) : [];
+    return isArray(held) && held.some((value) => sameJson(value, valueWritten(write)));
+  };
+  return (
+    from < to && dumps.some((dump) => from < dump.invoked && dump.invoked < to && hasValue(dump))
+  );
 }
 
 /** Shows a lost write with what was found in its place by the read-back that ended at `to`. */

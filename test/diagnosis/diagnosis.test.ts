@@ -337,6 +337,22 @@ test("a lost write that no client missed is shown with what was read back", () =
   `);
 });
 
+test("a loss names the fault that took the last copy, although an earlier read missed the write", () => {
+  const [, ...comparison] = endWith("reads", 1, 2);
+  const { found } = explain(
+    ...TWO_WRITES,
+    hit("kill", "f1", "n1"),
+    read("n1", "x", 1),
+    mark("read-back", null),
+    comparison,
+    hit("kill", "f2", "n2"),
+    read("n2", "x", 1),
+    endWith("reads", 1, 1),
+  );
+  expect(found[0]!.pattern).toBe("lost write");
+  expect(found[0]!.example).toMatch(/x = 1 from n2 .*n1 down.*n2 down/);
+});
+
 test.each([
   ["dump", "The replicas still disagree"],
   ["reads", "The nodes still disagree"],
