@@ -104,7 +104,7 @@ export function tabulateSweep({ settings, plan, faults }: SweepSummary): SweepTa
   const marks = explainOpenCells(settings, failures);
   if (settings.some((one) => one.properties.some((property) => awaitsWalks(property, one)))) {
     const why = settings.some(({ walks }) => walks === "left out")
-      ? '; a setting that misses the goal and has no "yes" left gets none'
+      ? '; they are left out for a setting that cannot be recommended and has no "yes"'
       : "";
     marks.push([
       SO_FAR,
