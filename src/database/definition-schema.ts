@@ -1,7 +1,9 @@
 /** The fields of the definition of a database: what they mean, their types and their validation. */
 
 import * as z from "zod";
+import { parseConsistencyName } from "../../checker/consistency/models.js";
 import { EDGE_CASE_NAMES } from "../../checker/edge-cases.js";
+import { levelNamed, levelProblems } from "../../checker/isolation/levels.js";
 import {
   type ClusterDefinition,
   clusterFields,
@@ -24,19 +26,26 @@ import { type ClientProgram, clientProgram } from "./program-client.js";
 import { PROTOCOL_NAMES, type TemplateFields, templateFields } from "./templates/protocols.js";
 import { tlsSettings } from "./tls.js";
 
-const model = z
-  .string({ error: "expected a model such as linearizable or serializable, or null" })
-  .nullable()
-  .exactOptional();
+const model = z.string({ error: "expected a model such as linearizable or serializable, or null" });
+
+const consistencyModel = model.superRefine((name, context) => {
+  const parsed = parseConsistencyName(name);
+  if (parsed.kind === "problem") context.addIssue(parsed.problem);
+});
+
+/** A database may promise a level that kvtest knows but cannot check. */
+const isolationLevel = model.superRefine((name, context) => {
+  if (levelNamed(name).kind === "unknown") context.addIssue(levelProblems([name])[0]!);
+});
 
 const promiseFields = {
   /**
    * Consistency model of reads, writes and compare-and-set of single keys, such as "linearizable"
    * or "sequential".
    */
-  registers: model,
+  registers: consistencyModel.nullable().exactOptional(),
   /** Isolation level of transactions, such as "strict-serializable" or "snapshot-isolation". */
-  transactions: model,
+  transactions: isolationLevel.nullable().exactOptional(),
   /** If false, subscribers may miss changes, or receive them twice or out of order. */
   watch: z.boolean().exactOptional(),
   /** If false, a lock may get a second holder within a lease, or fencing tokens out of order. */

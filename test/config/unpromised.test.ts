@@ -63,3 +63,13 @@ test.each(["bank", "long-fork", "set"])(
     expect(await listExpectedChecks(workload, promises)).toContain(workload);
   },
 );
+
+test.each(["registers", "transactions"])("a misspelt promise for %s is refused", async (field) => {
+  const promises = { [field]: "linearisable" };
+  const client = () => ({});
+  const loaded = await loadDatabase(
+    { name: "store", start: { command: "store" }, client, promises },
+    ".",
+  );
+  expect(loaded).toMatchObject({ problems: [expect.stringContaining(`promises.${field}: `)] });
+});
