@@ -368,7 +368,8 @@ export function findNodeProblems(
   const problems = new Set<string>();
   const requireNode = (field: string, name: string): void => {
     if (!names.includes(name)) {
-      problems.add(invalidValue(field, name, `expected one of ${names.join(", ")}`));
+      const problem = `unknown node ${JSON.stringify(name)} (expected one of ${names.join(", ")})`;
+      problems.add(describeField(field.split("."), problem));
     }
   };
   if (typeof definition.leader === "string") requireNode("leader", definition.leader);

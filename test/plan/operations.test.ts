@@ -123,7 +123,7 @@ test("mistakes in actions and versions are refused", async () => {
       "invalid suite <dir>/kvtest.config.yaml:
       line 1: database.actions.compact: unknown placeholder {hots} (expected {name} {index} {number} {host} {port} {data} {peers} {nodes} {n1.host}, a name in "settings", or \\{ for a brace)",
       "invalid suite <dir>/kvtest.config.yaml:
-      line 1: run: invalid value for actions.compact.to: "n9" (expected one of n1, n2, n3)",
+      line 1: database.actions.compact.to: unknown node "n9" (expected one of n1, n2, n3)",
       "invalid suite <dir>/kvtest.config.yaml:
       line 1: database.actions.kill: expected a name such as move-leader, and none of partition, kill, pause, delay, bandwidth, packet, crash-loop, rolling, starve, clock, disk, damage, wipe, remove, add, promote, upgrade, action, all, none, walk",
       "invalid suite <dir>/kvtest.config.yaml:
