@@ -92,7 +92,7 @@ export interface SweepResult {
    * Without `expect`, it must also keep the promises of the database. It is null unless the status is valid.
    */
   readonly recommended: SettingResult | null;
-  /** Whether theory guarantees what is expected of that setting. Otherwise no violation was seen. */
+  /** Whether theory or the definition promises what is expected. In any case no violation was seen. */
   readonly isGuaranteed: boolean;
   /** Whether the signal stopped the sweep. */
   readonly interrupted: boolean;

@@ -144,6 +144,7 @@ test("a sweep that is stopped at once says so, and has every compared value", as
   expect(result).toMatchObject({ status: "unknown", interrupted: true, recommended: null });
   expect(result.settings[1]!.values).toEqual({ readQuorum: 2, writeQuorum: 3 });
   expect(result.because).not.toContain("--nemesis");
+  expect(readFileSync(result.page, "utf8")).not.toContain("guarantees:");
   expect(() => expect(result).toBeValid()).toThrow(result.because);
   // @ts-expect-error It is no history.
   expect(() => expect(result).toHaveFreshReads()).toThrow("toBeValid");

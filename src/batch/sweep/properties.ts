@@ -144,7 +144,10 @@ export function formatGuarantees(properties: readonly Property[]): string {
 }
 
 /** Returns why the setting guarantees the property under each choice of faults, or else null. */
-function findGuarantee(subject: Subject, { guarantees }: SettingRuns): string | null {
+function findGuarantee(subject: Subject, { guarantees, runs }: SettingRuns): string | null {
+  // A definition makes the same promise for all settings, so each must at least have been tried.
+  if (runs.length === 0) return null;
+
   const needed = findNeeded(subject);
   if (needed === null || needed === "limit") return null;
 

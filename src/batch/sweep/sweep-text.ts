@@ -85,7 +85,7 @@ export function tabulateSweep({ settings, plan, faults }: SweepSummary): SweepTa
   if (hasGuarantees) {
     legend.unshift([
       "guarantees",
-      "what theory promises and no run refuted; the other columns are what the runs showed",
+      "what theory or the definition promises, and no run refuted; the other columns are what the runs showed",
     ]);
   }
   if (hasTrials) {
