@@ -5,6 +5,7 @@ import type { CheckerName } from "../../checker/checker-names.js";
 import { judgeWithoutLimits } from "../check/limits.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import { hideSecrets } from "../core/secrets.js";
+import type { UsageError } from "../core/usage-error.js";
 import { readHistoryFile } from "../directory/history-file.js";
 import { findHistory, readConfig } from "../directory/run-directory.js";
 import type { RunControls } from "../harness/run-controls.js";
@@ -38,6 +39,8 @@ export interface EndedRun<Result> {
   /** The result is null if the run failed, for the reason in `error`. */
   readonly result: Result | null;
   readonly error: string | null;
+  /** The whole error, if it is a mistake of the user. */
+  readonly mistake?: UsageError;
   /** The run directory. Runs in memory and failed runs have none. */
   readonly dir: string | null;
   /** Processor time of a run in memory, duration of any other. */

@@ -12,6 +12,7 @@ import { Guardian } from "../cluster/guardian.js";
 import { hasOwnCode } from "../config/resolve-test.js";
 import { completeObserver, type Learned, type RunObserver } from "../core/observer.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
+import { UsageError } from "../core/usage-error.js";
 import { keepProof } from "../harness/keep-proof.js";
 import { chooseNetwork, requireResources } from "../harness/requirements.js";
 import type { RunControls } from "../harness/run-controls.js";
@@ -235,6 +236,7 @@ export class Runner {
       return {
         result: null,
         error: shortenError(describeRunError(error)),
+        mistake: error instanceof UsageError ? error : undefined,
         dir: null,
         costMs: performance.now() - began,
       };

@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 import { expect, test } from "vitest";
-import { runTest, UsageError } from "../../src/index.js";
+import { runSweep, runTest, UsageError } from "../../src/index.js";
 import type { FinishedRun } from "../../src/run/result.js";
 import { freshDir, repoRoot } from "../cli/kvtest.js";
 import { HAS_NAMESPACES, kvtestAsUser } from "../cli/ordinary-user.js";
@@ -67,3 +67,13 @@ test.runIf(HAS_NAMESPACES)(
     expect(error.problems).toContainEqual(expect.stringContaining("http.read"));
   },
 );
+
+test("a sweep whose definition fits no setting ends with that mistake", async () => {
+  const out = freshDir();
+  const database = join(out, "db.yaml");
+  const http = { ...DEFINITION.http, read: { path: "/{key}", value: "/nowhere" } };
+  writeFileSync(database, JSON.stringify({ ...DEFINITION, http }));
+  const sweep = runSweep({ database, nodes: 1, compare: { rate: [20, 50] } }, { out });
+  await expect(sweep).rejects.toThrow(UsageError);
+  await expect(sweep).rejects.toThrow("http.read");
+});

@@ -66,12 +66,19 @@ interface SweepProgress {
   readonly ended: number;
 }
 
-/** Resolves when all runs have finished or the signal was aborted. */
+/**
+ * Resolves when all runs have finished or the signal was aborted.
+ * @throws UsageError if no run has a result, and one has shown a mistake, such as a request that does not fit
+ */
 export async function runTasks(options: RunTasksOptions): Promise<void> {
-  const { plan, tasks, summarize, signal, log } = options;
+  const { dir, plan, tasks, summarize, signal, log } = options;
   const sweep = new RunningSweep(options);
   await sweep.run(tasks.filter(({ setting }) => isMeasuring(plan, setting)));
   if (signal.aborted) return;
+
+  // A mistake of only some settings may be due to their values, and the others are still compared.
+  const hasResult = readFinished(dir, runFigures).some(({ result }) => result !== null);
+  if (sweep.mistake !== undefined && !hasResult) throw sweep.mistake;
 
   const planned = tasks.filter(({ setting }) => !isMeasuring(plan, setting));
   if (summarize === undefined) return sweep.run(planned);
@@ -123,6 +130,8 @@ export function estimateTimeLeft(efforts: readonly Effort[], places: number): nu
 }
 
 class RunningSweep {
+  /** The first mistake of the user with which a run has ended. */
+  mistake: UsageError | undefined;
   readonly #options: RunTasksOptions;
   readonly #append: (line: object) => void;
   /** How late the timers of each run in progress are, or null while its cluster starts. */
@@ -219,6 +228,7 @@ class RunningSweep {
     if (withReports === true && (ended.error ?? ended.brokeOff) !== undefined) return;
 
     if (ended.result !== null) this.#learned.set(task.setting, learned);
+    this.mistake ??= ended.mistake;
 
     const done = {
       ...task,
