@@ -1,6 +1,7 @@
 /** Writes the report of a checked run or history as a page. */
 
-import { basename } from "node:path";
+import { mkdirSync } from "node:fs";
+import { basename, dirname } from "node:path";
 import type { CheckedPath } from "../check/check-path.js";
 import type { Diagnosis } from "../diagnosis/violations.js";
 import { isDirectory } from "../directory/archive.js";
@@ -25,5 +26,6 @@ export async function writeReport(
     traces: isRun ? readTraces(path) : [],
     logs: isRun ? readNodeLogs(path, config) : [],
   });
+  mkdirSync(dirname(file), { recursive: true });
   writeOutput(file, page);
 }

@@ -27,7 +27,7 @@ test("check --html writes the report of the same verdict, and keeps the exit cod
   const causal = await kvtestHere(["check", file, "--expect", "causal", "--html", page]);
   expect(causal.exitCode).toBe(0);
   expect(titleOf(page)).toMatch(/^valid/);
-  const unwritable = join(dir, "missing", "page.html");
+  const unwritable = join(file, "page.html");
   expect((await kvtestHere(["check", file, "--html", unwritable])).exitCode).toBe(1);
   expect(
     (await kvtestHere(["check", file, "--expect", "causal", "--html", unwritable])).exitCode,

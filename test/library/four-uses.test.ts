@@ -50,7 +50,7 @@ test("a run has its results by name, and its directory gives the same ones", asy
   expect([again.checks.fresh, again.violations]).toEqual([result.checks.fresh, result.violations]);
   expect(again.customChecks["mine"]?.status).toBe("unknown");
 
-  const page = join(out, "again.html");
+  const page = join(out, "pages", "again.html");
   expect(await inspectRun(result.dir, { page })).toMatchObject({ page });
   expect(readFileSync(page, "utf8")).toContain("<title>invalid");
   await expect(inspectRun(out)).rejects.toThrow(UsageError);
