@@ -100,7 +100,7 @@ function applyField(draft: DatabaseDefinition, pair: string): DatabaseDefinition
     throw refuse(
       "--set",
       pair,
-      `expected FIELD=VALUE with one of ${[...FIELDS.keys()].join(", ")}`,
+      `expected FIELD=VALUE with one of ${[...FIELDS.keys()].join(", ")}; for a placeholder, write settings.NAME=VALUE`,
     );
   }
   if (field === "compose" && draft.compose === undefined) {
