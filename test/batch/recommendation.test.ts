@@ -1,9 +1,10 @@
 import { expect, test } from "vitest";
 import { toCheckerName } from "../../checker/checker-names.js";
 import type { MeasuredRun } from "../../src/batch/sweep/figures.js";
+import { resolveSettings } from "../../src/batch/sweep/plan-sweep.js";
 import { recommendSetting } from "../../src/batch/sweep/recommendation.js";
 import { chooseWalks } from "../../src/batch/sweep/run-tasks.js";
-import { type Setting, toOptions } from "../../src/batch/sweep/settings.js";
+import type { Setting } from "../../src/batch/sweep/settings.js";
 import { summarizeSweep } from "../../src/batch/sweep/summary.js";
 import { renderSweep } from "../../src/batch/sweep/sweep-page.js";
 import {
@@ -12,8 +13,6 @@ import {
   tabulateSweep,
 } from "../../src/batch/sweep/sweep-text.js";
 import { loadDatabase, requireDatabase } from "../../src/config/load.js";
-import { withOptions } from "../../src/config/options.js";
-import { requireResolved } from "../../src/config/resolve-test.js";
 import type { Guarantees } from "../../src/core/guarantees.js";
 import type { TestSource } from "../../src/core/resolved-test.js";
 import type { Score } from "../../src/diagnosis/scorecard.js";
@@ -62,8 +61,11 @@ const expectThat = (name: string, holds: boolean, detail = ""): Score => ({
 const REFERENCE_SOURCE = await requireDatabase();
 
 function plan(source: TestSource, setting: Setting) {
-  const { test: config, database } = requireResolved(withOptions(source, toOptions(setting)), 1);
-  return { config, database: "store", guarantees: database.guarantees(config.nemesis.faults) };
+  const problems: string[] = [];
+  const one = { fixed: {}, settings: [setting], seed: 1 };
+  const [described] = resolveSettings(new Map([["reference", source]]), one, problems);
+  expect(problems).toEqual([]);
+  return { ...described!, database: "store" };
 }
 
 const TRIALS = ["n1 down", "n2 down", "n1 isolated", "majority lost"];
@@ -258,11 +260,11 @@ test("what the user expects replaces the default", () => {
   );
 });
 
-async function defineStore(promises?: object): Promise<TestSource> {
+async function defineStore(promises?: object, withoutFaults: string[] = []): Promise<TestSource> {
   const start = { command: "./store", env: { WRITE_QUORUM: "1" } };
   const client = () => ({ read: async () => null, write: async () => undefined });
   const source = await loadDatabase(
-    { name: "store", start, client, ...(promises && { promises }) },
+    { name: "store", start, client, withoutFaults, ...(promises && { promises }) },
     ".",
   );
   if (!source.ok) throw new Error(source.problems.join("; "));
@@ -535,4 +537,15 @@ test("the example of a violation is the shortest run that has it", () => {
   const row = { setting: quorums(1, 1), ms: 1, stale: 9 };
   const short = { ...row, refutes: 0, run: { read: { ...kindOf(1)!, ok: 20 } } };
   expect(sweep(QUORUM, [row, short]).settings[0]!.properties[0]!.example?.dir).toBe("run-1");
+});
+
+test("the table says so if the walks of a store in memory kill no node", async () => {
+  const rows = [OWN[1]!, { ...OWN[1]!, refutes: 0 }];
+  const format = async (...without: string[]) =>
+    formatSweepTable(
+      sweep({ nemesis: "kill" }, rows, await defineStore(undefined, without)),
+      100,
+    ).join("\n");
+  expect(await format("kill-all")).toContain("not tested: killing all nodes");
+  expect(await format()).not.toContain("not tested");
 });

@@ -296,6 +296,7 @@ export function resolveSettings(
         config: test,
         database: test.database.title ?? test.database.name,
         guarantees: database.guarantees(test.nemesis.faults),
+        sparesNodes: database.tolerance.withoutFaults?.includes("kill-all"),
       };
     }
     for (const problem of parsed.problems) {

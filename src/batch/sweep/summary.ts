@@ -108,6 +108,8 @@ export interface SweepSummary {
   readonly finished: number;
   /** The kinds of faults that were injected. */
   readonly faults: readonly string[];
+  /** Whether the sweep has kills, but a definition keeps them out of its walks. */
+  readonly sparesNodes: boolean;
   readonly dimensions: readonly Dimension[];
   readonly settings: readonly SettingSummary[];
 }
@@ -116,6 +118,8 @@ export interface SweepSummary {
 export interface Described {
   readonly database: string;
   readonly guarantees: Guarantees;
+  /** Whether the definition forbids killing all nodes, so that walks kill none. Default: no. */
+  readonly sparesNodes?: boolean;
 }
 
 /** A run that ended with an error, and so has no figures. */
@@ -226,6 +230,10 @@ export function summarizeSweep(
     planned,
     finished: runs.length,
     faults: [...new Set(injected)],
+    sparesNodes:
+      injected.includes("kill") &&
+      all.some((_, i) => !isMeasuring(plan, i)) &&
+      described.some(({ sparesNodes }) => sparesNodes),
     dimensions: keys.map((key) => describeDimension(key, described)),
     settings,
   };

@@ -54,7 +54,7 @@ export function describeSweep({ settings, plan, database, faults }: SweepSummary
   return `${parts.join(", ")}:`;
 }
 
-export function tabulateSweep({ settings, plan, faults }: SweepSummary): SweepTable {
+export function tabulateSweep({ settings, plan, faults, sparesNodes }: SweepSummary): SweepTable {
   const failures = listFailures(settings, faults);
   const hasTrials = settings.some(({ trials }) => trials.length > 0);
   // kvtest knows no theory for the settings of a user's store, so it must not deny a guarantee.
@@ -118,6 +118,12 @@ export function tabulateSweep({ settings, plan, faults }: SweepSummary): SweepTa
     marks.push([
       `times of ${formatList(busy)}`,
       "they may be too long, because this machine was at times too busy; lower --rate",
+    ]);
+  }
+  if (sparesNodes) {
+    marks.push([
+      "not tested",
+      "killing all nodes, at once or in quick succession, because withoutFaults has kill-all",
     ]);
   }
   return { head, rows, marks, legend };
