@@ -256,7 +256,7 @@ test("what the user expects replaces the default", () => {
     { setting: quorums(2, 2), ms: 6, scores: [expectThat("p99 < 5ms", false)] },
   ]);
   expect(text).toMatchInlineSnapshot(
-    `"Use R=1 W=1. R=1 W=1 (reads ask 1 of 3 replicas, writes wait for 1 of 3 replicas) met p99 < 5ms in every run. You did not ask for fresh reads, and it does not provide that: 10.0 % of the reads were stale."`,
+    `"Use R=1 W=1. R=1 W=1 (reads ask 1 of 3 replicas, writes wait for 1 of 3 replicas) met p99 < 5ms in every run. It fails "fresh reads", which you did not ask for: 10.0 % of the reads were stale."`,
   );
 });
 
@@ -332,7 +332,7 @@ test("the advice mentions a violation of something that was not asked for", () =
   const scores = [expectThat("linearizable", false, "a read went back in time")];
   const { text } = sweep(QUORUM, [{ setting: quorums(2, 2), ms: 6, scores }]);
   expect(text).toMatchInlineSnapshot(
-    `"Use this setting. this setting guarantees fresh reads and durable writes: every read asks a replica that has the latest write, and each write is stored on 2 nodes. This assumes that the clocks of the nodes agree, because the write with the latest timestamp wins. You did not ask for linearizable, and it does not provide that: a read went back in time."`,
+    `"Use this setting. this setting guarantees fresh reads and durable writes: every read asks a replica that has the latest write, and each write is stored on 2 nodes. This assumes that the clocks of the nodes agree, because the write with the latest timestamp wins. It fails "linearizable", which you did not ask for: a read went back in time."`,
   );
 });
 

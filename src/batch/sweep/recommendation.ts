@@ -66,7 +66,7 @@ export function recommendSetting(summary: SweepSummary): Recommendation {
   for (const property of chosen.properties) {
     if (property.isExpected || property.state !== "violated") continue;
     sentences.push(
-      `You did not ask for ${describeWish(property)}, and it does not provide that: ${describeFinding(property)}.`,
+      `It fails "${describeWish(property)}", which you did not ask for: ${describeFinding(property)}.`,
     );
   }
 
@@ -149,7 +149,7 @@ function listNotes(summary: SweepSummary): readonly string[] {
     ...groupByReason(settings, "invalid").map(
       ({ names, reason }) => `A run was INVALID with ${names}: ${reason}.`,
     ),
-    ...describeAllowed(settings),
+    ...(summary.plan.fixed["expect"] === undefined ? describeAllowed(settings) : []),
     ...describeUnknown(settings),
     ...describeUnequalLoad(settings),
   ];

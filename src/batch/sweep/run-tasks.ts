@@ -89,7 +89,9 @@ export async function runTasks(options: RunTasksOptions): Promise<void> {
   if (chosen.length > 0) {
     log?.('walks, which are many outages in a row, now try to refute each "yes"');
   }
-  if (leftOut.length > 0) log?.(`no "yes" is left to refute with ${formatList(leftOut)}`);
+  if (leftOut.length > 0) {
+    log?.(`no walks for ${formatList(leftOut)}, which cannot be recommended anyway`);
+  }
   await sweep.run(chosen);
 }
 
