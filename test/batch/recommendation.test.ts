@@ -260,6 +260,16 @@ test("what the user expects replaces the default", () => {
   );
 });
 
+test("a guarantee is neither claimed nor denied for a setting that has not run", () => {
+  const rows = [
+    { setting: quorums(2, 2), ms: 1 },
+    { setting: quorums(3, 3), ms: 1, isMissing: true },
+  ];
+  const table = tabulateSweep(sweep({ mode: "quorum", nodes: "3" }, rows));
+  const column = table.head.indexOf("guarantees");
+  expect(table.rows.map((row) => row[column])).toEqual(["fresh, durable", "?"]);
+});
+
 async function defineStore(promises?: object, withoutFaults: string[] = []): Promise<TestSource> {
   const start = { command: "./store", env: { WRITE_QUORUM: "1" } };
   const client = () => ({ read: async () => null, write: async () => undefined });

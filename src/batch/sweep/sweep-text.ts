@@ -73,7 +73,7 @@ export function tabulateSweep({ settings, plan, faults, sparesNodes }: SweepSumm
   const rows = settings.map((one) => [
     one.name,
     ...one.properties.map((property) => formatAnswer(property, one)),
-    ...(hasGuarantees ? [formatGuarantees(one.properties)] : []),
+    ...(hasGuarantees ? [one.runs === 0 ? "?" : formatGuarantees(one.properties)] : []),
     ...(isClosedLoop(plan) ? [formatThroughput(one) ?? MISSING] : []),
     ...[one.write, one.read].map(({ latency }) =>
       latency === null ? MISSING : formatLatency(latency.p50),
