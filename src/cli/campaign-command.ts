@@ -52,17 +52,12 @@ import { duration, type Given, integer, parseValue } from "../option.js";
 import { REFERENCE } from "../reference/reference.js";
 import { PAGE_FILES } from "../report/page-summary.js";
 import { exitCodeOf, UsageError, warn } from "./exit.js";
-import {
-  addProjectDatabase,
-  allowOnly,
-  listGivenOptions,
-  warnOfUnusedFields,
-} from "./given-options.js";
+import { addProjectDatabase, allowOnly, listGivenOptions } from "./given-options.js";
 import { describeNextStep } from "./pages.js";
 import { relativePath } from "./progress-text.js";
 import { handleShutdown } from "./signals.js";
 import { showStatus } from "./status.js";
-import { addHiddenOptions } from "./test-options.js";
+import { addHiddenOptions, warnOfUnusedFields } from "./test-options.js";
 
 interface Flags extends Given {
   readonly for?: string;

@@ -5,8 +5,6 @@
 
 import { type Command, Help, type Option } from "commander";
 import { toKebabCase } from "../../checker/base/text.js";
-import { reportUnusedFields } from "../config/load.js";
-import type { TestSource } from "../core/resolved-test.js";
 import { UsageError, warn } from "./exit.js";
 import { OUTSIDE } from "./inside-container.js";
 
@@ -127,12 +125,6 @@ export async function addProjectDatabase(command: Command): Promise<readonly str
     );
   }
   return ["--db", project.file];
-}
-
-/** Says which fields of a suite have no effect on a command that tests its database. */
-export function warnOfUnusedFields(loaded: TestSource): void {
-  // Outside of the container, this has been printed already.
-  if (OUTSIDE === null) reportUnusedFields(loaded, warn);
 }
 
 /**

@@ -20,7 +20,7 @@ import { type RunResult, runTest } from "../library/run.js";
 import type { GivenOptions } from "../option.js";
 import type { FinishedRun } from "../run/result.js";
 import { exitCodeOf, UsageError } from "./exit.js";
-import { addProjectDatabase, allowOnly, warnOfUnusedFields } from "./given-options.js";
+import { addProjectDatabase, allowOnly } from "./given-options.js";
 import { openReport } from "./open-report.js";
 import { ProgressLine } from "./progress-line.js";
 import { handleShutdown } from "./signals.js";
@@ -31,6 +31,7 @@ import {
   OUTPUT_GROUP,
   readTestFlags,
   shortenHelp,
+  warnOfUnusedFields,
 } from "./test-options.js";
 import { readTerminalStyle } from "./verdict-text.js";
 

@@ -37,12 +37,12 @@ import { hideInOptions } from "../core/secrets.js";
 import { escapeInvisible } from "../diagnosis/format.js";
 import { runSweep } from "../library/sweep.js";
 import { EXIT, exitCodeOf, warn } from "./exit.js";
-import { addProjectDatabase, allowOnly, warnOfUnusedFields } from "./given-options.js";
+import { addProjectDatabase, allowOnly } from "./given-options.js";
 import { ProgressLine } from "./progress-line.js";
 import { formatRoughly, relativePath } from "./progress-text.js";
 import { handleShutdown } from "./signals.js";
 import { showStatus } from "./status.js";
-import { addHiddenOptions } from "./test-options.js";
+import { addHiddenOptions, warnOfUnusedFields } from "./test-options.js";
 import { readTerminalStyle } from "./verdict-text.js";
 
 interface Flags extends SweepFlags {

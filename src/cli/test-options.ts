@@ -8,20 +8,23 @@ import { type Command, Option } from "commander";
 import { formatTable, toKebabCase } from "../../checker/base/text.js";
 import { DRAWN_KINDS } from "../../nemesis/schedule/draw-faults.js";
 import { FAULT_SETTINGS } from "../config/faults.js";
+import { reportUnusedFields } from "../config/load.js";
 import {
   NEMESIS_OPTIONS,
   normalizeOptions,
   TEST_OPTIONS,
   WORKLOAD_PREFIX,
 } from "../config/options.js";
+import type { TestSource } from "../core/resolved-test.js";
 import { type GivenOptions, type Options, readMeta } from "../option.js";
 import { findKinds } from "../plan/drawn-faults.js";
 import { findMode, MODE_NAMES, MODES } from "../reference/modes/modes.js";
 import { PLANTED_BUGS, type PlantedBug } from "../reference/server/protocol/planted-bugs.js";
 import { findModes, SHARED_SETTINGS } from "../reference/settings.js";
 import { WORKLOADS } from "../workload/presets.js";
-import { UsageError } from "./exit.js";
+import { UsageError, warn } from "./exit.js";
 import { collectValues, filterHelp, joinValues } from "./given-options.js";
+import { OUTSIDE } from "./inside-container.js";
 
 export const OUTPUT_GROUP = "Output:";
 const MORE_GROUP = "More options:";
@@ -51,6 +54,12 @@ export function readTestFlags(flags: object): GivenOptions {
   const options = normalizeOptions(Object.fromEntries(given), (problem) => problems.push(problem));
   if (problems.length > 0) throw new UsageError("invalid options:", problems);
   return options;
+}
+
+/** Says which fields of a suite have no effect on a command that tests its database. */
+export function warnOfUnusedFields(loaded: TestSource): void {
+  // Outside of the container, this has been printed already.
+  if (OUTSIDE === null) reportUnusedFields(loaded, warn);
 }
 
 function describeOption(schema: Options[string]): string {
