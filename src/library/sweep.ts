@@ -106,7 +106,7 @@ export interface SweepResult {
 
 /**
  * Compares settings, as `kvtest sweep` does. One run measures each setting under faults, and another
- * tries to refute it with walks. A real setting takes about a minute. Resolves for every verdict.
+ * tries to refute it with walks. A real setting takes a minute or two. Resolves for every verdict.
  *
  * @example
  * const { settings } = await runSweep({ database: "redis", compare: { set: { wait: [0, 2] } } });
