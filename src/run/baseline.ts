@@ -170,13 +170,16 @@ const WRITES_PER_CLIENT = 3;
  * as the database has shown that it is fast enough for the test, so the result is a lower bound.
  *
  * Resolves with requests per second, or with null if the database is too slow only because each
- * request takes long. More load then makes the clients wait, and does not overload the database.
+ * request takes long: it then got faster with more clients, up to as many as the run can use.
  */
 async function measureRate(run: ConnectedRun, prober: Prober): Promise<number | null> {
   const { test, clients, signal, time } = run;
-  const probes = Array.from({ length: test.concurrency }, (_, i) =>
-    prober.open(homeOfThread(clients.homes, i), "routed"),
-  );
+  const probes: ProbeClient[] = [];
+  const openProbes = (count: number): void => {
+    while (probes.length < count) {
+      probes.push(prober.open(homeOfThread(clients.homes, probes.length), "routed"));
+    }
+  };
   const isEnough = ({ rate }: Round): boolean =>
     LOAD_SHARE * rate >= (test.rate ?? 0) || signal.aborted;
 
@@ -190,7 +193,22 @@ async function measureRate(run: ConnectedRun, prober: Prober): Promise<number | 
     return best;
   };
 
+  // Requests that have timed out may still be in a queue, where they would hold up later ones.
+  const awaitBacklog = async ({ hasFailures }: Round): Promise<void> => {
+    if (!hasFailures) return;
+    await waitFor(run, {
+      what: "the database to work off kvtest's own requests that timed out",
+      describe: () => countMissing(1, [`an answer in time from ${clients.homes[0]}`]),
+      patienceMs: () => JOIN_MS,
+      async look() {
+        const { error = "" } = await probes[0]!.write(`${PROBE_PREFIX}B0`);
+        return !isErrorOf(["timeout"], error);
+      },
+    });
+  };
+
   try {
+    openProbes(test.concurrency);
     let best = await measurePeriod();
     // A database that has just started may be cold. Its rate counts once a further period has been
     // no faster, within the margin that the load leaves anyway.
@@ -201,26 +219,28 @@ async function measureRate(run: ConnectedRun, prober: Prober): Promise<number | 
     }
     if (isEnough(best)) return Math.max(1, Math.floor(best.rate));
 
-    // Requests that have timed out may still be in a queue, where they would hold up the single
-    // client too.
-    const hasCaughtUp = async (): Promise<boolean> => {
-      const { error = "" } = await probes[0]!.write(`${PROBE_PREFIX}B0`);
-      return !isErrorOf(["timeout"], error);
-    };
-    if (best.hasFailures) {
-      await waitFor(run, {
-        what: "the database to work off kvtest's own requests that timed out",
-        describe: () => countMissing(1, [`an answer in time from ${clients.homes[0]}`]),
-        patienceMs: () => JOIN_MS,
-        look: hasCaughtUp,
-      });
-    }
+    await awaitBacklog(best);
 
     // If requests queue up, they take longer with many clients than with a single client.
     const alone = await runRound(run, probes.slice(0, 1));
     const queuedLatencyMs = Math.max(2, QUEUED_SHARE * probes.length) * alone.latencyMs;
     const hasQueue = best.hasFailures || best.latencyMs > queuedLatencyMs;
-    return hasQueue ? Math.max(1, Math.floor(best.rate), Math.floor(alone.rate)) : null;
+    if (hasQueue) return Math.max(1, Math.floor(best.rate), Math.floor(alone.rate));
+
+    // While clients wait, their stand-ins send further requests, which may be more than a pool of
+    // threads or the cores can take. Simulated nodes have neither.
+    while (
+      !test.simulated &&
+      !isEnough(best) &&
+      2 * probes.length <= run.threads.processes.length
+    ) {
+      openProbes(2 * probes.length);
+      const next = await measurePeriod();
+      await awaitBacklog(next);
+      if (LOAD_SHARE * next.rate <= best.rate) return Math.max(1, Math.floor(best.rate));
+      best = next;
+    }
+    return null;
   } finally {
     for (const probe of probes) probe.close();
   }

@@ -3,11 +3,13 @@
  */
 
 import { expect, test } from "vitest";
+import type { Json } from "../../checker/base/json.js";
 import { pairEvents } from "../../checker/history/pair.js";
 import { judgeHistory } from "../../checker/judge.js";
 import { readRunRecord } from "../../checker/run/run-record.js";
 import type { Time } from "../../nemesis/time.js";
 import { sleep } from "../../nemesis/timeout.js";
+import { readRun } from "../../src/batch/evaluations.js";
 import { createJudgeOptions } from "../../src/check/judge-options.js";
 import type { Completion } from "../../src/core/client.js";
 import { findCentre } from "../../src/run/find-leader.js";
@@ -15,6 +17,7 @@ import type { Invocation } from "../../src/workload/generator.js";
 import { planReference } from "../config/plan-test.js";
 import { simulateEvents } from "../reference/simulate.js";
 import { expectStatus } from "../wording.js";
+import { runService } from "./virtual-service.js";
 
 type Serve = (
   op: Invocation,
@@ -238,4 +241,30 @@ test("after a slow recovery, each node is asked at once, although its clients ra
 
   const recoveredMs = history.run!.find(({ f }) => f === "final")!.time / 1e6;
   expect(Math.abs(recoveredMs - backMs)).toBeLessThan(2000);
+});
+
+/** The rate of a run on a store with this many threads, each of which needs 200 ms for a request. */
+async function findRateWithPool(threads: number) {
+  const freeMs = Array<number>(threads).fill(0);
+  const data = new Map<string, Json>();
+  const work = (time: Time): Promise<void> => {
+    const endMs = Math.max(freeMs.shift()!, time.nowMs()) + 200;
+    freeMs.push(endMs);
+    return sleep(endMs - time.nowMs(), time);
+  };
+
+  const { dir } = await runService(
+    ({ time }) => ({
+      read: (key) => work(time).then(() => data.get(key) ?? null),
+      write: (key, value) => work(time).then(() => void data.set(key, value)),
+    }),
+    { rate: 200, timeLimit: 1 },
+  );
+  return readRunRecord((await readRun(dir)).history)!.load?.rate;
+}
+
+test("a slow store gets no more load than its threads can take, although ten clients never wait", async () => {
+  // Twenty threads serve 100 requests a second.
+  expect(await findRateWithPool(20)).toBe(80);
+  expect(await findRateWithPool(1000)).toBe(200);
 });
