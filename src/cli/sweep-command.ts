@@ -81,7 +81,7 @@ A sweep tests every combination of values for the options of kvtest run:
   --set WRITE_QUORUM=1..3    three settings of the database; also lists
 Without any of these, --mode leader and --mode quorum compare their quorums.
 Unless faults are named, each setting gets --nemesis ${DEFAULT_FAULTS.join("+")}.
-Real nodes get --rate ${RATE} by default, so that they do not wait for the cores.
+Real nodes get --rate ${RATE}, unless a flag or their definition names a rate.
 A second run then tries to refute each "yes", with walks and slow links,
 unless --trials or --faults names the trials. Ctrl-C prints the table so far.
 The recommended setting meets what --expect says; by default that no

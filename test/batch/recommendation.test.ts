@@ -559,3 +559,12 @@ test("the table says so if the walks of a store in memory kill no node", async (
   expect(await format("kill-all")).toContain("not tested: killing all nodes");
   expect(await format()).not.toContain("not tested");
 });
+
+test("the table names the settings that were measured at a lower rate", async () => {
+  const rows = [
+    { ...OWN[1]!, run: { rate: 200 } },
+    { ...OWN[2]!, run: { rate: 24 } },
+  ];
+  const { marks } = tabulateSweep(sweep({ rate: "200" }, rows, await defineStore()));
+  expect(marks).toEqual([["load", expect.stringMatching(/were 24 with WRITE_QUORUM=3$/)]]);
+});

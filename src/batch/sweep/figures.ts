@@ -10,7 +10,7 @@ import { SERVED } from "../../../checker/run/latency.js";
 import { measurePerformance } from "../../../checker/run/performance.js";
 import type { Figures, KindFigures } from "../../../checker/run/performance-details.js";
 import { wasMachineBusy } from "../../../checker/run/performance-text.js";
-import { listTrials, type RecordedTrial } from "../../../checker/run/run-record.js";
+import { listTrials, type RecordedTrial, readRunRecord } from "../../../checker/run/run-record.js";
 import { classifyOperations } from "../../../checker/run/samples.js";
 import { reachedSchema } from "../../../checker/run/situation-count.js";
 import type { TestSpec } from "../../core/test-spec.js";
@@ -68,6 +68,8 @@ export const runFigures = z.object({
   neededRuns: z.number().optional(),
   /** Whether the machine was too busy to run kvtest on time. */
   wasBusy: z.boolean().optional(),
+  /** The operations per second with which the trials began. Absent at full speed. */
+  rate: z.number().optional(),
   /** Null if there were no faults. */
   reached: z.nullable(reachedSchema),
   /** The figures of reads. Within them too, null means "not measured". */
@@ -123,6 +125,7 @@ export function measureRun({
     faults: faults.length,
     neededRuns: countNeededRuns(listCalmWrites(history)),
     wasBusy: wasMachineBusy(details),
+    rate: readRunRecord(history)?.load?.rate ?? undefined,
     reached: findReached([verdict]),
     read: read && selectFigures(read, listTrials(history)),
     write: write && selectFigures(write, listTrials(history)),

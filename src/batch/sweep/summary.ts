@@ -76,6 +76,8 @@ export interface SettingSummary extends ByKind<KindSummary> {
   readonly works: boolean;
   /** Whether the machine was too busy in a run that measured its latencies. */
   readonly wasBusy: boolean;
+  /** The operations per second of a measuring run that could not have the rate of the test. */
+  readonly loweredRate?: number;
   /** Its results in the trials that all settings had. Each setting lists them in the same order. */
   readonly trials: readonly TrialSummary[];
   /** A sentence on what its guarantees rest on, if they need anything special. */
@@ -207,6 +209,7 @@ export function summarizeSweep(
       unknown,
       works,
       wasBusy: measuredOf(group).some(({ wasBusy }) => wasBusy),
+      loweredRate: measuredOf(group).find(({ rate, config }) => rate !== config.rate)?.rate,
       trials: trials[i]!,
       assumes,
       invalid:

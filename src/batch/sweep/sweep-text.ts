@@ -120,6 +120,15 @@ export function tabulateSweep({ settings, plan, faults, sparesNodes }: SweepSumm
       "they may be too long, because this machine was at times too busy; lower --rate",
     ]);
   }
+  const lowered = settings
+    .filter(({ loweredRate }) => loweredRate !== undefined)
+    .map(({ name, loweredRate }) => `${loweredRate} with ${name}`);
+  if (lowered.length > 0) {
+    marks.push([
+      "load",
+      `the store was too slow for --rate, so the operations per second were ${formatList(lowered)}`,
+    ]);
+  }
   if (sparesNodes) {
     marks.push([
       "not tested",
