@@ -7,7 +7,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { fileURLToPath } from "node:url";
 import { defaultExclude, defineConfig, type TestUserConfig } from "vitest/config";
-import { hasAllRounds } from "./rounds.js";
+import { hasAllRounds } from "./support/rounds.js";
 
 const BROKEN_STORES = "test/run/broken-stores.system.ts";
 const DOCUMENTATION = "test/docs/commands.system.ts";
@@ -41,7 +41,7 @@ const SHARED_OPTIONS = {
   isolate: false,
   // Simulations make many short-lived objects. With more room for them, fewer are ever copied.
   execArgv: ["--min-semi-space-size=64", "--max-semi-space-size=64"] as string[],
-  setupFiles: "test/seed-fast-check.ts",
+  setupFiles: "test/support/seed-fast-check.ts",
   // A forgotten `.only` would silently skip the rest of its file. `-t` chooses tests instead.
   allowOnly: false,
   // These limits only catch a hang.
@@ -61,14 +61,14 @@ const OPTIMIZE_LATER = process.versions.node.startsWith("20.")
 /** Code that runs only briefly does not repay the time that the compiler spends on inlining. */
 const NO_INLINING = "--no-turbo-inlining";
 
-const PRELOAD = fileURLToPath(new URL("optimize-less.cjs", import.meta.url));
+const PRELOAD = fileURLToPath(new URL("support/optimize-less.cjs", import.meta.url));
 
 /** The options of `*.test.ts`. These tests spend their time computing, and hardly ever wait. */
 const COMPUTING_OPTIONS = {
   ...SHARED_OPTIONS,
   // Node.js imports the modules itself. Vite would turn each use of an import into a call of a getter.
   experimental: { viteModuleRunner: false, nodeLoader: false },
-  setupFiles: "test/register-typescript.mjs",
+  setupFiles: "test/support/register-typescript.mjs",
   env: {
     NODE_OPTIONS: `${process.env["NODE_OPTIONS"] ?? ""} --require ${JSON.stringify(PRELOAD)}`,
     FLAGS_OF_SHORT_RUNS: [...OPTIMIZE_LATER, NO_INLINING].join(" "),
@@ -77,7 +77,7 @@ const COMPUTING_OPTIONS = {
   },
 };
 
-const TEMPORARY_FOLDER = fileURLToPath(new URL("temporary-folder.mjs", import.meta.url));
+const TEMPORARY_FOLDER = fileURLToPath(new URL("support/temporary-folder.mjs", import.meta.url));
 
 /** `npm test`: everything that needs only Node.js, and passes on a machine of any speed. */
 const UNIT: TestUserConfig = {

@@ -1,7 +1,7 @@
 /** Audits a few runs, and shows that the audit notices false statements. */
 
 import { beforeAll, describe, expect, test } from "vitest";
-import { rounds } from "../rounds.js";
+import { rounds } from "../support/rounds.js";
 import { auditOutput, auditRuns } from "./audit.js";
 import { type Output, produceOutput } from "./output.js";
 import { PLAIN, type Scenario, WALKS } from "./scenario.js";

@@ -9,8 +9,8 @@ import { createNumbering, wrapSchedule } from "../../src/plan/written-plan.js";
 import { PLANTED_BUGS } from "../../src/reference/server/protocol/planted-bugs.js";
 import { WORKLOADS } from "../../src/workload/presets.js";
 import { listProblems, planReference } from "../config/plan-test.js";
-import { between, type Draw, drawn, oneOf } from "../drawn.js";
 import { MATRIX_ROWS } from "../reference/server/matrix/rows.js";
+import { between, type Draw, drawn, oneOf } from "../support/drawn.js";
 
 export interface Scenario {
   /** The options of the test and the settings of the store, in camel case. */

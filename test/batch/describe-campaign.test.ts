@@ -9,7 +9,7 @@ import { describeSearch, formatCampaign } from "../../src/batch/campaign/describ
 import { judgeCampaign } from "../../src/batch/campaign/judge-campaign.js";
 import { sumExercised } from "../../src/batch/campaign/run-outcome.js";
 import { renderSearch } from "../../src/batch/search-page.js";
-import { expectStatus, lastLine, linesWith } from "../wording.js";
+import { expectStatus, lastLine, linesWith } from "../support/wording.js";
 
 /** A part with ten runs of each test, `invalid` of which found a violation. */
 function partOf(

@@ -16,7 +16,7 @@ import { loadDatabase, requireDatabase } from "../../src/config/load.js";
 import type { Guarantees } from "../../src/core/guarantees.js";
 import type { TestSource } from "../../src/core/resolved-test.js";
 import type { Score } from "../../src/diagnosis/scorecard.js";
-import { linesWith } from "../wording.js";
+import { linesWith } from "../support/wording.js";
 
 interface Row {
   readonly setting: Setting;

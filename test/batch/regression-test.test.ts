@@ -14,7 +14,7 @@ import type { ResolvedTest } from "../../src/core/resolved-test.js";
 import type { GivenOptions } from "../../src/option.js";
 import { createNumbering } from "../../src/plan/written-plan.js";
 import { freshDir } from "../cli/kvtest.js";
-import { oneIn } from "../long-tests.js";
+import { oneIn } from "../support/long-tests.js";
 
 const dir = freshDir();
 /** Only its content says that it is a suite. */

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { expectStatus } from "../wording.js";
+import { expectStatus } from "../support/wording.js";
 import { kvtestHere, repoRoot } from "./kvtest.js";
 
 /** Checks lines of Jepsen's history.txt. */

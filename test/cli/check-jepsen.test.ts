@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
 import { checkHistory } from "../../checker/check-history.js";
 import { writeHistory } from "../../checker/history/convert.js";
-import { expectStatus } from "../wording.js";
+import { expectStatus } from "../support/wording.js";
 import { kvtestHere, repoRoot } from "./kvtest.js";
 
 /** Operations that follow each other: `0 read nil -> 1`. `read!` is a final read. */

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { expect, test } from "vitest";
 import { inTurn } from "../checker/history/in-turn.js";
-import { hideFolders, lastLine } from "../wording.js";
+import { hideFolders, lastLine } from "../support/wording.js";
 import { freshDir, kvtest, kvtestHere, repoRoot } from "./kvtest.js";
 
 function save(name: string, content: string | Uint8Array): string {

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { oneIn } from "../long-tests.js";
+import { oneIn } from "../support/long-tests.js";
 import { kvtest } from "./kvtest.js";
 
 const model = (body: string): string => `import { defineModel, INCONSISTENT } from "kvtest/checker";

@@ -3,7 +3,7 @@ import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { expect, test } from "vitest";
 import type { RunVerdict } from "../../checker/judge.js";
-import { lastLine, linesWith } from "../wording.js";
+import { lastLine, linesWith } from "../support/wording.js";
 import { type CommandResult, freshDir, kvtest, kvtestHere, repoRoot } from "./kvtest.js";
 
 const stale = join(repoRoot, "runs/gallery/stale-read-from-a-follower");

@@ -2,7 +2,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
 import { listFaults, type Trial } from "../../src/core/trial.js";
-import { hideFolders, linesWith, shortenLists } from "../wording.js";
+import { hideFolders, linesWith, shortenLists } from "../support/wording.js";
 import { freshDir, kvtestHere } from "./kvtest.js";
 import { project } from "./suite-project.js";
 

@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { hideFolders, linesWith } from "../wording.js";
+import { hideFolders, linesWith } from "../support/wording.js";
 import { dropProgress, freshDir, kvtest, kvtestHere, repoRoot } from "./kvtest.js";
 
 const run = join(repoRoot, "runs/gallery/stale-read-from-a-follower");

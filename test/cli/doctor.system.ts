@@ -4,7 +4,7 @@ import { execa } from "execa";
 import { expect, test } from "vitest";
 import { detectPackageManager, installCommand } from "../../src/cluster/packages.js";
 import type { EnvironmentCheck } from "../../src/setup/doctor/check-environment.js";
-import { hideFolders, hideNumbers, linesWith } from "../wording.js";
+import { hideFolders, hideNumbers, linesWith } from "../support/wording.js";
 import { freshDir, program } from "./kvtest.js";
 
 interface DoctorReport {

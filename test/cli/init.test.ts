@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { hideFolders, lastLine, shortenLists } from "../wording.js";
+import { hideFolders, lastLine, shortenLists } from "../support/wording.js";
 import { freshDir, kvtestHere } from "./kvtest.js";
 
 const COMPOSE = join(freshDir(), "c.yaml");

@@ -12,7 +12,7 @@ import { runArguments } from "../../src/cli/program.js";
 export const repoRoot = fileURLToPath(new URL("../..", import.meta.url));
 export const program = join(repoRoot, "dist/src/cli/main.js");
 
-/** Creates an empty directory. It is removed after the last test, see ../temporary-folder.mjs. */
+/** Creates an empty directory. It is removed after the last test, see ../support/temporary-folder.mjs. */
 export const freshDir = (): string => mkdtempSync(`${process.env["FOLDER_OF_TESTS"] ?? tmpdir()}/`);
 
 export interface CommandResult {

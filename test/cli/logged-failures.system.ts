@@ -1,7 +1,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { linesWith } from "../wording.js";
+import { linesWith } from "../support/wording.js";
 import { kvtest, kvtestHere } from "./kvtest.js";
 import { createQuirkyProject } from "./suite-project.js";
 

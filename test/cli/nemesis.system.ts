@@ -4,7 +4,7 @@ import { basename, join } from "node:path";
 import { afterEach, expect, test } from "vitest";
 import type { Undo } from "../../nemesis/host/undo-journal.js";
 import { createJournal, journalFolder, listJournals } from "../../src/run/journals.js";
-import { lastLine } from "../wording.js";
+import { lastLine } from "../support/wording.js";
 import { killRun } from "./killed.js";
 import { freshDir, kvtest } from "./kvtest.js";
 

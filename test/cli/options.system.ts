@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { linesWith } from "../wording.js";
+import { linesWith } from "../support/wording.js";
 import { freshDir, kvtest, kvtestHere } from "./kvtest.js";
 
 const dir = freshDir();

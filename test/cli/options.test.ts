@@ -4,8 +4,8 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import { loadSuite } from "../../src/config/suite.js";
 import type { RunConfig } from "../../src/core/test-spec.js";
 import { planReference } from "../config/plan-test.js";
-import { oneIn } from "../long-tests.js";
-import { hideFolders, lastLine, linesWith, shortenLists } from "../wording.js";
+import { oneIn } from "../support/long-tests.js";
+import { hideFolders, lastLine, linesWith, shortenLists } from "../support/wording.js";
 import { freshDir, kvtestHere } from "./kvtest.js";
 
 let dir: string;

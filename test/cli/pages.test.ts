@@ -3,7 +3,7 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
-import { expectStatus, hideFolders, lastLine } from "../wording.js";
+import { expectStatus, hideFolders, lastLine } from "../support/wording.js";
 import { freshDir, kvtestHere } from "./kvtest.js";
 
 const dir = freshDir();

@@ -9,9 +9,9 @@ import type { SweepReport } from "../../src/batch/sweep/recommendation.js";
 import { formatTaskCommand } from "../../src/batch/sweep/sweep-plan.js";
 import { joinScorecards, type Scorecard } from "../../src/diagnosis/scorecard.js";
 import { readPageSummary } from "../../src/report/page-summary.js";
-import { oneIn } from "../long-tests.js";
 import { recountScores } from "../report/recount-figures.js";
-import { expectStatus } from "../wording.js";
+import { oneIn } from "../support/long-tests.js";
+import { expectStatus } from "../support/wording.js";
 import { freshDir, kvtestHere } from "./kvtest.js";
 
 const dir = freshDir();

@@ -13,7 +13,7 @@ import { expect, test } from "vitest";
 import type { TestResult } from "../../src/batch/ci/run-tests.js";
 import { findFreePorts } from "../../src/cluster/free-ports.js";
 import type { Trial } from "../../src/core/trial.js";
-import { hideNumbers } from "../wording.js";
+import { hideNumbers } from "../support/wording.js";
 import { kvtest, listProcesses, repoRoot, until } from "./kvtest.js";
 import { project } from "./suite-project.js";
 

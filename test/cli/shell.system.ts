@@ -4,7 +4,7 @@ import { once } from "node:events";
 import { readdirSync } from "node:fs";
 import { execa } from "execa";
 import { afterEach, expect, test } from "vitest";
-import { expectStatus, hideFolders, linesWith, shortenLists } from "../wording.js";
+import { expectStatus, hideFolders, linesWith, shortenLists } from "../support/wording.js";
 import { freshDir, listProcesses, program } from "./kvtest.js";
 
 // Clusters keep their files in the temporary directory, and shells look for each other there.

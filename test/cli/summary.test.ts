@@ -11,7 +11,7 @@ import { abbreviateUntested } from "../../src/diagnosis/outline.js";
 import { diagnose } from "../../src/diagnosis/violations.js";
 import { eventsOfPicture } from "../checker/history/picture.js";
 import { brokenRun, hostileTransactions, ringRun } from "../report/transactions.js";
-import { linesWith } from "../wording.js";
+import { linesWith } from "../support/wording.js";
 import { freshDir, kvtestHere } from "./kvtest.js";
 
 const STYLE = { colour: false, columns: 80 };

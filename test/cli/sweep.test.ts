@@ -2,8 +2,8 @@ import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { SweepReport } from "../../src/batch/sweep/recommendation.js";
-import { longTest } from "../long-tests.js";
-import { hideNumbers, lastLine } from "../wording.js";
+import { longTest } from "../support/long-tests.js";
+import { hideNumbers, lastLine } from "../support/wording.js";
 import { freshDir, kvtestHere } from "./kvtest.js";
 
 type SweepOutput = SweepReport & { readonly dir: string };

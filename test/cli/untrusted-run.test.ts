@@ -13,7 +13,7 @@ import {
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
 import { readConfig } from "../../src/directory/run-directory.js";
-import { hideFolders, lastLine } from "../wording.js";
+import { hideFolders, lastLine } from "../support/wording.js";
 import { freshDir, isInvalid, kvtestHere, repeatUntil } from "./kvtest.js";
 
 const home = freshDir();

@@ -3,7 +3,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { lastLine, linesWith } from "../wording.js";
+import { lastLine, linesWith } from "../support/wording.js";
 import { freshDir, kvtestHere } from "./kvtest.js";
 
 /** The number of nodes is invalid, so that nothing runs even if the plan is trusted. */

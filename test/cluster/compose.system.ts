@@ -16,7 +16,7 @@ import {
 } from "../cli/kvtest.js";
 import { HAS_NAMESPACES, kvtestAsUser } from "../cli/ordinary-user.js";
 import { buildImage } from "../database/build-image.js";
-import { hideFolders, linesWith } from "../wording.js";
+import { hideFolders, linesWith } from "../support/wording.js";
 
 function copyStore(name: string): string {
   const dir = freshDir();

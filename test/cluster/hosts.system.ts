@@ -6,7 +6,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { explainNoNetem } from "../../nemesis/network/shared-devices.js";
 import { connectHosts } from "../../src/cluster/remote-host.js";
 import { freshDir, isDecided, repeatUntil, until } from "../cli/kvtest.js";
-import { linesWith } from "../wording.js";
+import { linesWith } from "../support/wording.js";
 import { explainNoHosts, type SshHosts, startSshHosts } from "./ssh-hosts.js";
 
 const unavailable = explainNoHosts();

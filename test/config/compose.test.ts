@@ -17,7 +17,7 @@ import {
 import { createDatabase, type DefinedDatabase } from "../../src/database/create-database.js";
 import type { DatabaseDefinition } from "../../src/database/definition.js";
 import { freshDir } from "../cli/kvtest.js";
-import { hideFolders } from "../wording.js";
+import { hideFolders } from "../support/wording.js";
 
 function createFolder(files: { readonly [path: string]: string }): string {
   const dir = freshDir();

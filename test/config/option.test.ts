@@ -4,7 +4,7 @@ import { normalizeOptions, TEST_OPTIONS } from "../../src/config/options.js";
 import { duration, type Options, parseValue, readMeta, timeRange } from "../../src/option.js";
 import { MODES } from "../../src/reference/modes/modes.js";
 import { WORKLOADS } from "../../src/workload/presets.js";
-import { shortenLists } from "../wording.js";
+import { shortenLists } from "../support/wording.js";
 import { listProblems, planReference } from "./plan-test.js";
 import { planStore } from "./store-of.js";
 

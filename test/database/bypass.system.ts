@@ -7,7 +7,7 @@ import { createBypassWatcher } from "../../nemesis/network/bypass.js";
 import { findFreePorts } from "../../src/cluster/free-ports.js";
 import { freshDir } from "../cli/kvtest.js";
 import { HAS_NAMESPACES } from "../cli/ordinary-user.js";
-import { hideNumbers } from "../wording.js";
+import { hideNumbers } from "../support/wording.js";
 import { runDatabase } from "./run-database.js";
 
 async function isolateLeader(way: string, ...flags: readonly string[]) {

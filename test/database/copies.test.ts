@@ -15,8 +15,8 @@ import { run } from "../../src/run/run.js";
 import { formatOwnSuite } from "../../src/setup/init/files.js";
 import { learnReplies } from "../../src/setup/init/learn.js";
 import { freshDir, kvtestHere } from "../cli/kvtest.js";
-import { oneIn } from "../long-tests.js";
 import { VirtualTime } from "../nemesis/virtual-time.js";
+import { oneIn } from "../support/long-tests.js";
 import { serveInMemory } from "./http-store.js";
 
 /**

@@ -15,7 +15,7 @@ import {
   repeatUntil,
   repoRoot,
 } from "../cli/kvtest.js";
-import { linesWith, shortenLists } from "../wording.js";
+import { linesWith, shortenLists } from "../support/wording.js";
 
 /** Creates a folder with the definition and the program of the fixture. */
 function createProject(): string {

@@ -10,7 +10,7 @@ import { afterAll, beforeAll, expect, test } from "vitest";
 import { findExecutable } from "../../nemesis/host/run-program.js";
 import { freshDir, isDecided, kvtest, listProcesses, repeatUntil, until } from "../cli/kvtest.js";
 import { runInProject } from "../run/broken-stores.js";
-import { linesWith } from "../wording.js";
+import { linesWith } from "../support/wording.js";
 import { buildImage } from "./build-image.js";
 import { missingFor } from "./installed.js";
 import { runDatabase } from "./run-database.js";

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { stringify } from "yaml";
 import { freshDir, kvtest } from "../cli/kvtest.js";
-import { hideNumbers, linesWith } from "../wording.js";
+import { hideNumbers, linesWith } from "../support/wording.js";
 
 const RUN = [
   "run",

@@ -22,8 +22,8 @@ import type { ReachableCluster } from "../../src/database/reachable-cluster.js";
 import type { GivenOptions } from "../../src/option.js";
 import { run } from "../../src/run/run.js";
 import { freshDir, kvtestHere } from "../cli/kvtest.js";
-import { longTest, oneIn } from "../long-tests.js";
 import { VirtualTime } from "../nemesis/virtual-time.js";
+import { longTest, oneIn } from "../support/long-tests.js";
 import { type Reply, type Request, serve, serveInMemory } from "./http-store.js";
 
 type Data = Map<string, string>;

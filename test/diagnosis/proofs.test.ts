@@ -16,9 +16,9 @@ import { events as formatEvents, inTurn } from "../checker/history/in-turn.js";
 import { bruteForceOf, randomObjectEvents, SIMULATED } from "../checker/linearizability/objects.js";
 import { bruteForce, randomEvents } from "../checker/linearizability/random.js";
 import { call, note, toHistory } from "../checker/run/complete-run.js";
-import { between, type Draw, drawn, forAll, oneOf } from "../drawn.js";
-import { longTest } from "../long-tests.js";
-import { rounds } from "../rounds.js";
+import { between, type Draw, drawn, forAll, oneOf } from "../support/drawn.js";
+import { longTest } from "../support/long-tests.js";
+import { rounds } from "../support/rounds.js";
 
 interface Judged {
   readonly history: History;

@@ -14,8 +14,8 @@ import { explainPattern } from "../../src/diagnosis/patterns.js";
 import { scoreVerdict } from "../../src/diagnosis/scorecard.js";
 import { diagnose } from "../../src/diagnosis/violations.js";
 import { inTurn } from "../checker/history/in-turn.js";
-import { between, type Draw, drawn, forAll, oneOf, type Shorten } from "../drawn.js";
-import { rounds } from "../rounds.js";
+import { between, type Draw, drawn, forAll, oneOf, type Shorten } from "../support/drawn.js";
+import { rounds } from "../support/rounds.js";
 
 type Step = readonly [f: string, key: number, value: number | readonly number[] | null];
 

@@ -19,8 +19,8 @@ import { holdsByAxioms } from "../checker/isolation/axioms.js";
 import { smallEvents } from "../checker/isolation/random-history.js";
 import { fromEvents, type TxnEvent } from "../checker/isolation/txns.js";
 import { generateHistory, isLinearizable } from "../checker/workload/random-history.js";
-import { between, type Draw, drawn, forAll } from "../drawn.js";
-import { rounds } from "../rounds.js";
+import { between, type Draw, drawn, forAll } from "../support/drawn.js";
+import { rounds } from "../support/rounds.js";
 
 type Request = Pick<Operation, "f" | "value">;
 type State = readonly number[];

@@ -8,7 +8,7 @@ import { lineOf } from "../../checker/history/write.js";
 import { readHistoryFile } from "../../src/directory/history-file.js";
 import { drawsOf, randomEvents } from "../checker/linearizability/random.js";
 import { freshDir } from "../cli/kvtest.js";
-import { rounds } from "../rounds.js";
+import { rounds } from "../support/rounds.js";
 
 const seed = Number(process.env["SEED"] ?? 31);
 const ROUNDS = Math.max(100, rounds(400));

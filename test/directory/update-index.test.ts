@@ -14,7 +14,7 @@ import { updateIndex, updateIndexAbove } from "../../src/directory/update-index.
 import type { PageSummary } from "../../src/report/page-summary.js";
 import { renderExperimentPage } from "../../src/report/runs-page.js";
 import { freshDir, kvtestHere, repoRoot } from "../cli/kvtest.js";
-import { hideFolders } from "../wording.js";
+import { hideFolders } from "../support/wording.js";
 
 const readIndex = (out: string): string => readFileSync(join(out, "index.html"), "utf8");
 const linksOf = (page: string) => [...page.matchAll(/<a href="([^"]*)"/g)].map(([, link]) => link);

@@ -4,7 +4,7 @@ import { createMaelstromDatabase } from "../../src/maelstrom/create-database.js"
 import { translateMaelstromOptions } from "../../src/maelstrom/options.js";
 import { createTopology } from "../../src/maelstrom/topology.js";
 import type { Given } from "../../src/option.js";
-import { shortenLists } from "../wording.js";
+import { shortenLists } from "../support/wording.js";
 
 function plan(flags: Given) {
   const problems: string[] = [];

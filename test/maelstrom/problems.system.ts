@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { freshDir, kvtest } from "../cli/kvtest.js";
-import { hideFolders, hideNumbers, linesWith } from "../wording.js";
+import { hideFolders, hideNumbers, linesWith } from "../support/wording.js";
 
 /**
  * Tests a node that handles each request with the code `reply`, which can use `src`, `body`,

@@ -7,7 +7,7 @@ import { isolate } from "../../nemesis/schedule/grudge.js";
 import { CLIENTS, type System } from "../../nemesis/system.js";
 import { REAL_TIME, type Time } from "../../nemesis/time.js";
 import { reportRepetition } from "../cli/kvtest.js";
-import { expectStatus } from "../wording.js";
+import { expectStatus } from "../support/wording.js";
 import { drawSchedule } from "./draw-schedule.js";
 import { type ExternalCluster, startExternalCluster } from "./external-cluster.js";
 import { waitUntil } from "./network/peers.js";

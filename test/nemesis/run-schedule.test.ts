@@ -5,7 +5,7 @@ import { runSchedule } from "../../nemesis/run-schedule.js";
 import { isolate } from "../../nemesis/schedule/grudge.js";
 import type { System, Target } from "../../nemesis/system.js";
 import { sleepUntil } from "../../nemesis/timeout.js";
-import { chooseSeed } from "../rounds.js";
+import { chooseSeed } from "../support/rounds.js";
 import { drawSchedule } from "./draw-schedule.js";
 import { createNoOpSystem } from "./no-op-system.js";
 import { VirtualTime } from "./virtual-time.js";

@@ -7,7 +7,7 @@ import { loadSuite } from "../../src/config/suite.js";
 import { listFaults, type Trial } from "../../src/core/trial.js";
 import { buildWalk, readWalk } from "../../src/plan/walk.js";
 import { project } from "../cli/suite-project.js";
-import { hideFolders } from "../wording.js";
+import { hideFolders } from "../support/wording.js";
 
 const ACTIONS = { compact: "true", replace: { do: "true", undo: "true", wipe: true } };
 

@@ -14,7 +14,7 @@ import {
   toFailover,
   unfoldPlan,
 } from "../config/plan-test.js";
-import { shortenLists } from "../wording.js";
+import { shortenLists } from "../support/wording.js";
 import { planStore } from "./plan-store.js";
 
 /** The trials of a run whose baseline has this leader, besides the measurement. */

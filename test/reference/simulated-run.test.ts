@@ -9,8 +9,8 @@ import { runResolvedTest } from "../../src/harness/run-test.js";
 import type { JudgedHistory } from "../../src/run/result.js";
 import { freshDir, kvtest, kvtestHere } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
-import { longTest, oneIn } from "../long-tests.js";
-import { rounds } from "../rounds.js";
+import { longTest, oneIn } from "../support/long-tests.js";
+import { rounds } from "../support/rounds.js";
 
 const out = freshDir();
 afterAll(() => rmSync(out, { recursive: true, force: true }));

@@ -1,7 +1,7 @@
 /** `npm run soak -- recount` does the same for 200 runs. */
 
 import { expect, test } from "vitest";
-import { longTest } from "../long-tests.js";
+import { longTest } from "../support/long-tests.js";
 import { recountRun, recountSimulatedRuns } from "./recount-runs.js";
 
 longTest(

@@ -1,7 +1,7 @@
 import { createHash } from "node:crypto";
 import { expect, test } from "vitest";
 import { renderReport } from "../../src/report/report.js";
-import { rounds } from "../rounds.js";
+import { rounds } from "../support/rounds.js";
 import * as samples from "./sample-runs.js";
 import { brokenRun, hostileTransactions } from "./transactions.js";
 import { hostileSet } from "./workloads.js";

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { WORKLOADS } from "../../src/workload/presets.js";
 import { repoRoot } from "../cli/kvtest.js";
-import { oneIn } from "../long-tests.js";
+import { oneIn } from "../support/long-tests.js";
 import { createLyingStore } from "./lying-store.js";
 import { runService } from "./virtual-service.js";
 

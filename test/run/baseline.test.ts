@@ -16,7 +16,7 @@ import { findCentre } from "../../src/run/find-leader.js";
 import type { Invocation } from "../../src/workload/generator.js";
 import { planReference } from "../config/plan-test.js";
 import { simulateEvents } from "../reference/simulate.js";
-import { expectStatus } from "../wording.js";
+import { expectStatus } from "../support/wording.js";
 import { runService } from "./virtual-service.js";
 
 type Serve = (

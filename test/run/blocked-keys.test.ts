@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { SweepSummary } from "../../src/batch/sweep/summary.js";
 import { freshDir, kvtestHere } from "../cli/kvtest.js";
-import { oneIn } from "../long-tests.js";
+import { oneIn } from "../support/long-tests.js";
 
 const RING = "--simulate --mode quorum --nodes 5 --set replicas=3 --rate 100 --seed 2";
 

@@ -12,7 +12,7 @@ import { describeFault } from "../../src/diagnosis/fault-text.js";
 import { runTest } from "../../src/index.js";
 import { freshDir } from "../cli/kvtest.js";
 import { listKnownFaults, listProblems, planReference } from "../config/plan-test.js";
-import { shortenLists } from "../wording.js";
+import { shortenLists } from "../support/wording.js";
 
 test.each([
   "isolate client:0",

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { readScript } from "../../nemesis/index.js";
 import { findUnsupportedFaults } from "../../src/config/choose-plan.js";
 import { planReference } from "../config/plan-test.js";
-import { shortenLists } from "../wording.js";
+import { shortenLists } from "../support/wording.js";
 
 /** The reasons why this mode does not support the faults. */
 function problemsOf(mode: string, script: string): readonly string[] {

@@ -8,8 +8,8 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { Time } from "../../nemesis/time.js";
 import { type DatabaseClient, DefiniteError } from "../../src/database/definition.js";
-import { oneIn } from "../long-tests.js";
-import { expectStatus } from "../wording.js";
+import { oneIn } from "../support/long-tests.js";
+import { expectStatus } from "../support/wording.js";
 import { type Library, runService, sleep } from "./virtual-service.js";
 
 async function runLibrary(...given: Parameters<typeof runService>): Promise<string> {

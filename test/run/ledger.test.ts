@@ -7,7 +7,7 @@ import { type MicroOp, runMicroOp } from "../../checker/base/micro-op.js";
 import type { OpEvent } from "../../checker/history/event.js";
 import { Ledger } from "../../src/run/ledger.js";
 import { workloads } from "../../src/workload/presets.js";
-import { chooseSeed, rounds } from "../rounds.js";
+import { chooseSeed, rounds } from "../support/rounds.js";
 
 /**
  * applied and skipped: the client gets no reply. lost: it gets an acknowledgement, but the write

@@ -9,7 +9,7 @@ import type { Trial } from "../../src/core/trial.js";
 import type { DatabaseClient } from "../../src/database/definition.js";
 import { listTableCells } from "../../src/diagnosis/trial-table.js";
 import { wait } from "../../src/plan/cast.js";
-import { hideNumbers } from "../wording.js";
+import { hideNumbers } from "../support/wording.js";
 import { type Library, runService, sleep } from "./virtual-service.js";
 
 const TRIALS = ["first", "second", "third"].map(

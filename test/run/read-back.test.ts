@@ -11,7 +11,7 @@ import { runResolvedTest } from "../../src/harness/run-test.js";
 import { wait } from "../../src/plan/cast.js";
 import { freshDir } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
-import { oneIn } from "../long-tests.js";
+import { oneIn } from "../support/long-tests.js";
 import { runService, sleep } from "./virtual-service.js";
 
 const CALM: Trial = { name: "calm", actions: [wait(1000)] };

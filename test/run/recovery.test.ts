@@ -5,7 +5,7 @@ import type { Json } from "../../checker/base/json.js";
 import type { Trial } from "../../src/core/trial.js";
 import { type DatabaseClient, DefiniteError } from "../../src/database/database-client.js";
 import { wait } from "../../src/plan/cast.js";
-import { oneIn } from "../long-tests.js";
+import { oneIn } from "../support/long-tests.js";
 import { createLyingStore } from "./lying-store.js";
 import { type Library, runService } from "./virtual-service.js";
 

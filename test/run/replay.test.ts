@@ -2,7 +2,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { freshDir, kvtestHere } from "../cli/kvtest.js";
-import { hideFolders, lastLine, linesWith, shortenLists } from "../wording.js";
+import { hideFolders, lastLine, linesWith, shortenLists } from "../support/wording.js";
 
 test("problems in a schedule are reported with their lines before the start", async () => {
   const out = freshDir();

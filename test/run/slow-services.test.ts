@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { type DatabaseClient, DefiniteError } from "../../src/index.js";
-import { oneIn } from "../long-tests.js";
+import { oneIn } from "../support/long-tests.js";
 import { createLyingStore } from "./lying-store.js";
 import { type Library, runService } from "./virtual-service.js";
 

@@ -13,8 +13,8 @@ import { diagnose } from "../../src/diagnosis/violations.js";
 import { runResolvedTest } from "../../src/harness/run-test.js";
 import { PROBE_KEYS } from "../../src/run/prober.js";
 import { planReference } from "../config/plan-test.js";
-import { oneIn } from "../long-tests.js";
 import { type SimulationSettings, simulateEvents } from "../reference/simulate.js";
+import { oneIn } from "../support/long-tests.js";
 
 const NODES = ["n1", "n2", "n3"];
 const findOwner = (key: string): string => NODES[key.charCodeAt(key.length - 1) % NODES.length]!;

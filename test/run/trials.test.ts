@@ -13,10 +13,10 @@ import { listKinds } from "../../checker/run/services.js";
 import { createJudgeOptions } from "../../src/check/judge-options.js";
 import { runResolvedTest } from "../../src/harness/run-test.js";
 import { planReference } from "../config/plan-test.js";
-import { longTest, oneIn } from "../long-tests.js";
 import { simulateEvents } from "../reference/simulate.js";
-import { rounds } from "../rounds.js";
-import { expectStatus, hideNumbers } from "../wording.js";
+import { longTest, oneIn } from "../support/long-tests.js";
+import { rounds } from "../support/rounds.js";
+import { expectStatus, hideNumbers } from "../support/wording.js";
 
 const SMALL = { simulate: true, nodes: 3, rate: 60, concurrency: 6 };
 

@@ -2,7 +2,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { freshDir, kvtestHere } from "../cli/kvtest.js";
-import { hideFolders } from "../wording.js";
+import { hideFolders } from "../support/wording.js";
 
 test.each([[["docker", ".devcontainer", "node_modules/a"]], [["deploy/local", "docker"]]])(
   "with Compose files in %j, init names what it found",

@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { auditRuns } from "../audit/audit.js";
-import { chooseSeed, rounds } from "../rounds.js";
+import { chooseSeed, rounds } from "../support/rounds.js";
 
 test("kvtest says nothing false about thousands of simulated runs", async () => {
   const tallies = await auditRuns({

@@ -1,8 +1,8 @@
 /** Every defect of the broken store with ten seeds. Prints how often each exit code occurred. */
 
 import { describe, expect, test } from "vitest";
-import { rounds } from "../rounds.js";
 import { DEFECTS, listExitCodes, testDefect } from "../run/broken-stores.js";
+import { rounds } from "../support/rounds.js";
 
 const SEEDS = rounds(10);
 

@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { PROMISES } from "../reference/server/modes.js";
 import { firstWithout } from "../reference/server/protocol/simulated.js";
-import { rounds } from "../rounds.js";
+import { rounds } from "../support/rounds.js";
 
 for (const { mode, simulated, properties } of PROMISES) {
   test(`${mode}: ${Object.keys(properties).join(", ")}`, async () => {

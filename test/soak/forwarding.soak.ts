@@ -7,7 +7,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { freshDir, kvtest, listProcesses } from "../cli/kvtest.js";
-import { rounds } from "../rounds.js";
+import { rounds } from "../support/rounds.js";
 
 const SEEDS = rounds(200);
 

@@ -9,7 +9,7 @@ import { setTimeout as sleep } from "node:timers/promises";
 import { expect, test } from "vitest";
 import { draw } from "../../checker/base/random.js";
 import { type CommandResult, freshDir, kvtest, listProcesses, until } from "../cli/kvtest.js";
-import { rounds } from "../rounds.js";
+import { rounds } from "../support/rounds.js";
 
 const KILLS = rounds(20);
 const SEED = Number(process.env["SEED"] ?? Math.floor(Math.random() * 1e6));

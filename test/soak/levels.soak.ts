@@ -9,8 +9,8 @@ import { limit } from "../../src/workload/bounds.js";
 import { WORKLOADS as PRESETS } from "../../src/workload/presets.js";
 import { compareWithAxioms } from "../checker/isolation/decisions.js";
 import { smallEvents } from "../checker/isolation/random-history.js";
-import { between, drawn } from "../drawn.js";
-import { rounds } from "../rounds.js";
+import { between, drawn } from "../support/drawn.js";
+import { rounds } from "../support/rounds.js";
 import { simulateHistory } from "../workload/simulate-generator.js";
 import { type TxnAnomaly, transactionalStore } from "../workload/transactional-store.js";
 

@@ -19,7 +19,7 @@ import {
 } from "../reference/server/matrix/outcome.js";
 import { COMMON_FLAGS, MATRIX_ROWS, toSetting } from "../reference/server/matrix/rows.js";
 import { buildMatrix, formatMatrixMarkdown } from "../reference/server/matrix/table.js";
-import { rounds } from "../rounds.js";
+import { rounds } from "../support/rounds.js";
 
 const { REAL, ROW = "" } = process.env;
 const simulated = REAL !== "1";

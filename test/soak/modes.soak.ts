@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import type { RunVerdict } from "../../checker/judge.js";
 import { freshDir, kvtest, listProcesses } from "../cli/kvtest.js";
-import { rounds } from "../rounds.js";
+import { rounds } from "../support/rounds.js";
 
 const SEEDS = Array.from({ length: rounds(20) }, (_, i) => String(i + 1));
 /** A weak mode must be caught with 9 of 10 seeds. */

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { type KilledResult, killRun } from "../cli/killed.js";
-import { rounds } from "../rounds.js";
+import { rounds } from "../support/rounds.js";
 
 const SEED = Number(process.env["SEED"] ?? Math.floor(Math.random() * 1e6));
 

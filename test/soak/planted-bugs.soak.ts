@@ -8,7 +8,7 @@ import { expect, test } from "vitest";
 import type { CampaignReport } from "../../src/batch/campaign/campaign-report.js";
 import { freshDir, kvtest, program } from "../cli/kvtest.js";
 import { ALL_BUGS, buildKvtest } from "../reference/server/hunt/variants.js";
-import { rounds } from "../rounds.js";
+import { rounds } from "../support/rounds.js";
 
 /**
  * For each bug. A count of runs gives the same result on every machine, and these take up to a

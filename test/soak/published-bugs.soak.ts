@@ -13,7 +13,7 @@ import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import type { CampaignReport } from "../../src/batch/campaign/campaign-report.js";
 import { freshDir, kvtest, repoRoot } from "../cli/kvtest.js";
-import { rounds } from "../rounds.js";
+import { rounds } from "../support/rounds.js";
 import { install, type Version } from "./versions.js";
 
 interface Row {

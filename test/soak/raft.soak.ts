@@ -8,7 +8,7 @@ import { ALL_BUGS } from "../reference/server/hunt/variants.js";
 import { killAll } from "../reference/server/kill-all.js";
 import { raftConfig } from "../reference/server/protocol/single-node.js";
 import { RealCluster } from "../reference/server/real-node.js";
-import { rounds } from "../rounds.js";
+import { rounds } from "../support/rounds.js";
 
 for (const bug of ALL_BUGS.filter(({ mode }) => mode === "raft" || mode === "leader")) {
   test(`${bug.name} is found within 2,000 seeds, and the correct protocol is never invalid`, async () => {

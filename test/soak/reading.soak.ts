@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { damageFiles, FORMATS } from "../checker/history/damage.js";
-import { rounds } from "../rounds.js";
+import { rounds } from "../support/rounds.js";
 
 const seed = Number(process.env["SEED"] ?? 4);
 

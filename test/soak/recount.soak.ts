@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { recountRun, recountSimulatedRuns } from "../report/recount-runs.js";
-import { chooseSeed, rounds } from "../rounds.js";
+import { chooseSeed, rounds } from "../support/rounds.js";
 
 test("a recount agrees with the figures and explanations of simulated runs", async () => {
   const counts = await recountSimulatedRuns(rounds(200), chooseSeed("recount"));

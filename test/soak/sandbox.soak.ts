@@ -14,7 +14,7 @@ import { readVariable } from "../../nemesis/host/node-processes.js";
 import { hasEnded, listProcesses } from "../../nemesis/host/processes.js";
 import { freshDir } from "../cli/kvtest.js";
 import { kvtestAsUser } from "../cli/ordinary-user.js";
-import { rounds } from "../rounds.js";
+import { rounds } from "../support/rounds.js";
 
 const FAULTS =
   "at 0s pause n1 for 60s; at 0s isolate n2 for 60s; at 0s starve n3 share=0.5 for 60s";

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import type { OpEvent } from "../../checker/history/event.js";
 import { limit } from "../../src/workload/bounds.js";
 import type { Generator, GeneratorContext, GeneratorStep } from "../../src/workload/generator.js";
-import { rounds } from "../rounds.js";
+import { rounds } from "../support/rounds.js";
 import { type Sample, trees } from "./arbitrary.js";
 import { simulateGenerator, simulateHistory, validateInvocation } from "./simulate-generator.js";
 import { atomicRegisters, instantStore, unreliableStore } from "./simulated-stores.js";

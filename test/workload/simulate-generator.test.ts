@@ -4,7 +4,7 @@ import { limit } from "../../src/workload/bounds.js";
 import { generateOps, repeatOp } from "../../src/workload/generate-ops.js";
 import type { Generator } from "../../src/workload/generator.js";
 import { PENDING_STEP } from "../../src/workload/step.js";
-import { rounds } from "../rounds.js";
+import { rounds } from "../support/rounds.js";
 import { isLinearizable } from "./linearizable.js";
 import { simulateGenerator, simulateHistory, validateInvocation } from "./simulate-generator.js";
 import {

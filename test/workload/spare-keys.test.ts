@@ -10,7 +10,7 @@ import type { Generator } from "../../src/workload/generator.js";
 import { workloads } from "../../src/workload/presets.js";
 import { addSpareKeys } from "../../src/workload/spare-keys.js";
 import { wrapStep } from "../../src/workload/step.js";
-import { oneIn } from "../long-tests.js";
+import { oneIn } from "../support/long-tests.js";
 import { isLinearizable } from "./linearizable.js";
 import { type SimulatedStore, type StoreReply, simulateHistory } from "./simulate-generator.js";
 import { atomicRegisters } from "./simulated-stores.js";

@@ -11,7 +11,7 @@ import { phases } from "../../src/workload/sequence.js";
 import { emptyGenerator } from "../../src/workload/step.js";
 import type { Workload, WorkloadParameters } from "../../src/workload/workload.js";
 import { planReference } from "../config/plan-test.js";
-import { rounds } from "../rounds.js";
+import { rounds } from "../support/rounds.js";
 import { type SimulatedStore, simulateGenerator, simulateHistory } from "./simulate-generator.js";
 import { type TxnAnomaly, transactionalStore } from "./transactional-store.js";
 

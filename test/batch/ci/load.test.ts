@@ -7,7 +7,7 @@ import type { DefinedDatabase } from "../../../src/database/create-database.js";
 import { DATABASES } from "../../../src/database/known/catalogue.js";
 import { formatBuiltInSuite } from "../../../src/setup/init/files.js";
 import { freshDir } from "../../cli/kvtest.js";
-import { shortenLists } from "../../wording.js";
+import { shortenLists } from "../../support/wording.js";
 
 async function load(name: string, text: string) {
   const dir = freshDir();

@@ -5,7 +5,7 @@ import { errorMessage } from "../../../checker/base/text.js";
 import { defineModel, INCONSISTENT } from "../../../checker/index.js";
 import { matchers, toHistory } from "../../../src/vitest.js";
 import { kvtest, repoRoot } from "../../cli/kvtest.js";
-import { longTest } from "../../long-tests.js";
+import { longTest } from "../../support/long-tests.js";
 
 const lines = (...events: readonly string[]): string =>
   events

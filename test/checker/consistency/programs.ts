@@ -4,7 +4,7 @@
 
 import type { Json } from "../../../checker/history/event.js";
 import type { History, Operation } from "../../../checker/history/operation.js";
-import type { Draw } from "../../drawn.js";
+import type { Draw } from "../../support/drawn.js";
 import { history, type Line } from "../staleness/histories.js";
 
 /**

@@ -3,8 +3,8 @@ import { checkLinearizable } from "../../../checker/check-linearizable.js";
 import { checkSequential } from "../../../checker/consistency/sequential.js";
 import { withInitial } from "../../../checker/history/initial.js";
 import type { History } from "../../../checker/history/operation.js";
-import { drawn, forAll, oneOf } from "../../drawn.js";
-import { rounds } from "../../rounds.js";
+import { drawn, forAll, oneOf } from "../../support/drawn.js";
+import { rounds } from "../../support/rounds.js";
 import { history, r, randomHistory, w } from "../staleness/histories.js";
 import { bruteSequential, programs, randomPrograms, type Shape, textOf } from "./programs.js";
 

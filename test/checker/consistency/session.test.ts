@@ -8,8 +8,8 @@ import {
 import { collectSessionWrites, groupBySession } from "../../../checker/consistency/sessions.js";
 import { checkView } from "../../../checker/consistency/view.js";
 import { saturateView } from "../../../checker/consistency/views.js";
-import { between, type Draw, drawn, forAll, oneOf } from "../../drawn.js";
-import { rounds } from "../../rounds.js";
+import { between, type Draw, drawn, forAll, oneOf } from "../../support/drawn.js";
+import { rounds } from "../../support/rounds.js";
 import { cas, history, type Line, r, w } from "../staleness/histories.js";
 import { BRUTE } from "./brute.js";
 

@@ -10,8 +10,8 @@ import {
 } from "../../../checker/consistency/models.js";
 import { checkStrongest, strongestConsistency } from "../../../checker/consistency/strongest.js";
 import type { History } from "../../../checker/history/operation.js";
-import { between, drawn, forAll, oneOf } from "../../drawn.js";
-import { rounds } from "../../rounds.js";
+import { between, drawn, forAll, oneOf } from "../../support/drawn.js";
+import { rounds } from "../../support/rounds.js";
 import { history, r, randomHistory, w } from "../staleness/histories.js";
 import { BRUTE } from "./brute.js";
 import { bruteSequential, programs, randomPrograms, textOf } from "./programs.js";

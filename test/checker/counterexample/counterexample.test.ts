@@ -3,8 +3,8 @@ import { checkLinearizable } from "../../../checker/check-linearizable.js";
 import type { Json, OpEvent } from "../../../checker/history/event.js";
 import type { Operation } from "../../../checker/history/operation.js";
 import { pairEvents } from "../../../checker/history/pair.js";
-import { drawn, forAll, oneOf } from "../../drawn.js";
-import { rounds } from "../../rounds.js";
+import { drawn, forAll, oneOf } from "../../support/drawn.js";
+import { rounds } from "../../support/rounds.js";
 import { bruteForce, operationsOf, randomEvents } from "../linearizability/random.js";
 
 const ROUNDS = rounds(3000);

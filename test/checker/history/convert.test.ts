@@ -10,7 +10,7 @@ import type { HistoryEvent, Json } from "../../../checker/history/event.js";
 import type { History } from "../../../checker/history/operation.js";
 import { readHistory } from "../../../checker/history/reader.js";
 import { lineOf } from "../../../checker/history/write.js";
-import { rounds } from "../../rounds.js";
+import { rounds } from "../../support/rounds.js";
 import { drawsOf, randomEvents } from "../linearizability/random.js";
 import { randomTransactions } from "./damage.js";
 

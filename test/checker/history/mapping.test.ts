@@ -4,7 +4,7 @@ import { describe, expect, test } from "vitest";
 import { type CheckOptions, checkHistory, HistoryError } from "../../../checker/check-history.js";
 import { writeHistory } from "../../../checker/history/convert.js";
 import type { RecordFunction } from "../../../checker/history/record-map.js";
-import { expectStatus } from "../../wording.js";
+import { expectStatus } from "../../support/wording.js";
 import { drawsOf } from "../linearizability/random.js";
 import { inTurn } from "./in-turn.js";
 

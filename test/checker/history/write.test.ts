@@ -3,7 +3,7 @@ import { expect, test } from "vitest";
 import type { HistoryEvent, Json } from "../../../checker/history/event.js";
 import { readHistory } from "../../../checker/history/reader.js";
 import { lineOf } from "../../../checker/history/write.js";
-import { rounds } from "../../rounds.js";
+import { rounds } from "../../support/rounds.js";
 
 // JSON has no -0, and integers beyond 2^53 are read as strings.
 const json = fc

@@ -5,7 +5,7 @@ import { expect } from "vitest";
 import { checkIsolation } from "../../../checker/check-isolation.js";
 import type { TransactionWorkload } from "../../../checker/history/transaction-columns.js";
 import { LEVELS } from "../../../checker/isolation/levels.js";
-import { forAll } from "../../drawn.js";
+import { forAll } from "../../support/drawn.js";
 import { holdsByAxioms } from "./axioms.js";
 import { fromEvents, type TxnEvent } from "./txns.js";
 

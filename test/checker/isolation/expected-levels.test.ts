@@ -1,7 +1,7 @@
 /** Names of isolation levels, and expects that cannot be checked. */
 
 import { describe, expect, test } from "vitest";
-import { catchMessage, shortenLists } from "../../wording.js";
+import { catchMessage, shortenLists } from "../../support/wording.js";
 import { check, history, lists, untimedHistory } from "./txns.js";
 
 describe("expectedChecks", () => {

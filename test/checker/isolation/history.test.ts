@@ -16,7 +16,7 @@ import {
   txnValue,
 } from "../../../checker/history/transaction-columns.js";
 import { fromOperations } from "../../../checker/history/transactions.js";
-import { rounds } from "../../rounds.js";
+import { rounds } from "../../support/rounds.js";
 import { drawsOf } from "../linearizability/random.js";
 import { Draws } from "./random.js";
 import { events, fromEvents, history, type TxnEvent } from "./txns.js";

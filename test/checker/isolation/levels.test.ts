@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { rounds } from "../../rounds.js";
+import { rounds } from "../../support/rounds.js";
 import { compareWithAxioms } from "./decisions.js";
 import { smallEvents, wideEvents } from "./random-history.js";
 

@@ -6,8 +6,8 @@ import { drawAnomalyText } from "../../../checker/counterexample/anomaly-text.js
 import type { Json } from "../../../checker/history/event.js";
 import { transactionsOf } from "../../../checker/history/transactions.js";
 import { LEVELS } from "../../../checker/isolation/levels.js";
-import { drawn, forAll, type Shorten } from "../../drawn.js";
-import { rounds } from "../../rounds.js";
+import { drawn, forAll, type Shorten } from "../../support/drawn.js";
+import { rounds } from "../../support/rounds.js";
 import { events, inTurn } from "../history/in-turn.js";
 import { holdsByAxioms } from "./axioms.js";
 import { Draws } from "./random.js";

@@ -2,7 +2,7 @@
 
 import type { Json } from "../../../checker/history/event.js";
 import type { TransactionWorkload } from "../../../checker/history/transaction-columns.js";
-import { drawn, type Shorten } from "../../drawn.js";
+import { drawn, type Shorten } from "../../support/drawn.js";
 import { Draws } from "./random.js";
 import type { TxnEvent } from "./txns.js";
 

@@ -1,6 +1,6 @@
 /** Draws for the generators of transactions. */
 
-import type { Draw } from "../../drawn.js";
+import type { Draw } from "../../support/drawn.js";
 
 export class Draws {
   readonly next: Draw;

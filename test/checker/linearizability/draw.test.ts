@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { checkLinearizable } from "../../../checker/check-linearizable.js";
 import { shownOperation } from "../../../checker/counterexample/counterexample.js";
 import { drawCounterexample } from "../../../checker/counterexample/picture.js";
-import { rounds } from "../../rounds.js";
+import { rounds } from "../../support/rounds.js";
 import { historyOfPicture } from "../history/picture.js";
 import { drawsOf, operationsOf, randomEvents } from "./random.js";
 

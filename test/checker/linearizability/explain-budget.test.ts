@@ -8,7 +8,7 @@ import type { History, Operation } from "../../../checker/history/operation.js";
 import { pairEvents } from "../../../checker/history/pair.js";
 import { INCONSISTENT } from "../../../checker/model/model.js";
 import { defineModel } from "../../../checker/model/user.js";
-import { oneIn } from "../../long-tests.js";
+import { oneIn } from "../../support/long-tests.js";
 
 /**
  * One client writes 1, 2, ... to each key and reads it back. `stale`: the last read of each key is

@@ -10,7 +10,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
-import { isSoakRun } from "../../rounds.js";
+import { isSoakRun } from "../../support/rounds.js";
 
 const repoRoot = fileURLToPath(new URL("../../../", import.meta.url));
 const corpus = join(repoRoot, "../shared/corpus/linearizability");

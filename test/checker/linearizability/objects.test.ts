@@ -2,8 +2,8 @@ import { describe, expect, test } from "vitest";
 import { checkLinearizable } from "../../../checker/check-linearizable.js";
 import { pairEvents } from "../../../checker/history/pair.js";
 import { createModel, type ModelName } from "../../../checker/model/models.js";
-import { drawn, forAll, oneOf } from "../../drawn.js";
-import { rounds } from "../../rounds.js";
+import { drawn, forAll, oneOf } from "../../support/drawn.js";
+import { rounds } from "../../support/rounds.js";
 import { bruteForceOf, randomObjectEvents, SIMULATED } from "./objects.js";
 import { findProofProblems } from "./proof.js";
 

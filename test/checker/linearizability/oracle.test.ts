@@ -1,8 +1,8 @@
 import { describe, expect, test } from "vitest";
 import { checkLinearizable } from "../../../checker/check-linearizable.js";
 import { pairEvents } from "../../../checker/history/pair.js";
-import { drawn, forAll } from "../../drawn.js";
-import { rounds } from "../../rounds.js";
+import { drawn, forAll } from "../../support/drawn.js";
+import { rounds } from "../../support/rounds.js";
 import { bruteForce, operationsOf, randomEvents, type Shape } from "./random.js";
 
 const shapes: readonly (Shape & { name: string; rounds: number })[] = (

@@ -4,8 +4,8 @@ import { columnsOf } from "../../../checker/history/operation-columns.js";
 import { pairEvents } from "../../../checker/history/pair.js";
 import { findsOrder } from "../../../checker/linearizability/order.js";
 import { registersIn } from "../../../checker/linearizability/register-history.js";
-import { drawn, forAll } from "../../drawn.js";
-import { rounds } from "../../rounds.js";
+import { drawn, forAll } from "../../support/drawn.js";
+import { rounds } from "../../support/rounds.js";
 import { bruteForce, operationsOf, randomEvents } from "./random.js";
 
 test("every order found is legal, and if there is one, it is nearly always found", () => {

@@ -9,8 +9,8 @@ import { readHistory } from "../../../checker/history/reader.js";
 import { INCONSISTENT, type Model } from "../../../checker/model/model.js";
 import { casRegister } from "../../../checker/model/register.js";
 import { defineModel, type ModelSpec } from "../../../checker/model/user.js";
-import { between, type Draw, drawn, forAll } from "../../drawn.js";
-import { rounds } from "../../rounds.js";
+import { between, type Draw, drawn, forAll } from "../../support/drawn.js";
+import { rounds } from "../../support/rounds.js";
 
 const STATES = 6;
 

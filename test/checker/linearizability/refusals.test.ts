@@ -6,7 +6,7 @@ import { checkHistory } from "../../../checker/check-history.js";
 import { checkLinearizable } from "../../../checker/check-linearizable.js";
 import type { HistoryEvent } from "../../../checker/history/event.js";
 import { pairEvents } from "../../../checker/history/pair.js";
-import { rounds } from "../../rounds.js";
+import { rounds } from "../../support/rounds.js";
 
 interface Call {
   readonly f: "read" | "write" | "cas" | "delete";

@@ -13,8 +13,8 @@ import { Search } from "../../../checker/linearizability/search.js";
 import { INCONSISTENT } from "../../../checker/model/model.js";
 import { casRegister } from "../../../checker/model/register.js";
 import { defineModel } from "../../../checker/model/user.js";
-import { drawn, forAll, oneOf } from "../../drawn.js";
-import { rounds } from "../../rounds.js";
+import { drawn, forAll, oneOf } from "../../support/drawn.js";
+import { rounds } from "../../support/rounds.js";
 import { events, inTurn } from "../history/in-turn.js";
 import { bruteForce, operationsOf, randomEvents } from "./random.js";
 

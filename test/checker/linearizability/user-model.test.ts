@@ -6,8 +6,8 @@ import { endOf } from "../../../checker/history/operation.js";
 import { pairEvents } from "../../../checker/history/pair.js";
 import { INCONSISTENT } from "../../../checker/model/model.js";
 import { defineModel } from "../../../checker/model/user.js";
-import { type Draw, drawn, forAll, type Shorten } from "../../drawn.js";
-import { rounds } from "../../rounds.js";
+import { type Draw, drawn, forAll, type Shorten } from "../../support/drawn.js";
+import { rounds } from "../../support/rounds.js";
 import { bruteForceOf } from "./objects.js";
 
 /** `report` raises a maximum, and `ask` returns it. Each node has its own. */

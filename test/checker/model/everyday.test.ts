@@ -10,8 +10,8 @@ import { endOf, type History, type Operation } from "../../../checker/history/op
 import { pairEvents } from "../../../checker/history/pair.js";
 import { readHistory } from "../../../checker/history/reader.js";
 import type { ModelName } from "../../../checker/model/models.js";
-import { drawn, forAll, oneOf } from "../../drawn.js";
-import { rounds } from "../../rounds.js";
+import { drawn, forAll, oneOf } from "../../support/drawn.js";
+import { rounds } from "../../support/rounds.js";
 import { drawsOf } from "../linearizability/random.js";
 
 type Call = readonly [f: string, value: Json];

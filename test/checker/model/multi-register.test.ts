@@ -2,7 +2,7 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { type CheckOptions, checkHistory } from "../../../checker/check-history.js";
 import { parseInitial } from "../../../checker/history/initial.js";
-import { rounds } from "../../rounds.js";
+import { rounds } from "../../support/rounds.js";
 import { events, inTurn } from "../history/in-turn.js";
 
 const read = (value: number | "nil"): string => inTurn(`txn [[:r :y ${value}]]`);

@@ -12,8 +12,8 @@ import { fromOperations } from "../../../checker/history/transactions.js";
 import { createKv } from "../../../checker/model/kv.js";
 import { createModel } from "../../../checker/model/models.js";
 import { createScannedKv } from "../../../checker/model/scan.js";
-import { type Draw, drawn, forAll, oneOf, type Shorten } from "../../drawn.js";
-import { rounds } from "../../rounds.js";
+import { type Draw, drawn, forAll, oneOf, type Shorten } from "../../support/drawn.js";
+import { rounds } from "../../support/rounds.js";
 import { events, inTurn } from "../history/in-turn.js";
 
 const judge = (...operations: string[]) => checkHistory(inTurn(...operations)).verdict;

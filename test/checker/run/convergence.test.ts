@@ -3,8 +3,8 @@ import { formatValue } from "../../../checker/history/canonical.js";
 import type { FaultEvent, Json } from "../../../checker/history/event.js";
 import { endOf, type Operation } from "../../../checker/history/operation.js";
 import { checkConvergence, checkDurability } from "../../../checker/run/convergence.js";
-import { between, drawn, forAll } from "../../drawn.js";
-import { rounds } from "../../rounds.js";
+import { between, drawn, forAll } from "../../support/drawn.js";
+import { rounds } from "../../support/rounds.js";
 import { cas, history, type Line, r, w } from "../staleness/histories.js";
 
 // One event is one millisecond.

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import type { Json } from "../../../checker/history/event.js";
-import { expectStatus } from "../../wording.js";
+import { expectStatus } from "../../support/wording.js";
 import {
   COMPLETE,
   call,

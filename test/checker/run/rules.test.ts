@@ -12,7 +12,7 @@ import {
 import { defineModel } from "../../../checker/model/user.js";
 import { listServiceKinds } from "../../../checker/run/services.js";
 import { checkTested } from "../../../checker/run/tested.js";
-import { expectStatus } from "../../wording.js";
+import { expectStatus } from "../../support/wording.js";
 import {
   COMPLETE,
   call,

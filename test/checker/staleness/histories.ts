@@ -2,7 +2,7 @@
 
 import type { Json } from "../../../checker/history/event.js";
 import { type History, isDump, type Operation } from "../../../checker/history/operation.js";
-import type { Draw } from "../../drawn.js";
+import type { Draw } from "../../support/drawn.js";
 
 /** `to`: null if the operation never completed. One event takes one millisecond. */
 export interface Line {

@@ -7,8 +7,8 @@ import { checkPerformance } from "../../../checker/run/performance.js";
 import { checkTested } from "../../../checker/run/tested.js";
 import { checkWeakRegister } from "../../../checker/staleness/regular.js";
 import { checkStaleness } from "../../../checker/staleness/staleness.js";
-import { drawn, forAll } from "../../drawn.js";
-import { rounds } from "../../rounds.js";
+import { drawn, forAll } from "../../support/drawn.js";
+import { rounds } from "../../support/rounds.js";
 import { history, type Line } from "./histories.js";
 
 const VALUES: readonly Json[] = [

@@ -2,8 +2,8 @@ import { expect, test } from "vitest";
 import { endOf, type History, type Operation } from "../../../checker/history/operation.js";
 import { pairEvents } from "../../../checker/history/pair.js";
 import { findMisses } from "../../../checker/staleness/misses.js";
-import { drawn, forAll } from "../../drawn.js";
-import { rounds } from "../../rounds.js";
+import { drawn, forAll } from "../../support/drawn.js";
+import { rounds } from "../../support/rounds.js";
 import { historyOfPicture } from "../history/picture.js";
 import { randomEvents } from "../linearizability/random.js";
 

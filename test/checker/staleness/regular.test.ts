@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { endOf, type History } from "../../../checker/history/operation.js";
 import { checkWeakRegister } from "../../../checker/staleness/regular.js";
-import { between, drawn, forAll, oneOf } from "../../drawn.js";
-import { rounds } from "../../rounds.js";
+import { between, drawn, forAll, oneOf } from "../../support/drawn.js";
+import { rounds } from "../../support/rounds.js";
 import { isAtomic } from "./brute.js";
 import { cas, history, type Line, r, randomHistory, w } from "./histories.js";
 

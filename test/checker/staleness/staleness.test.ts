@@ -3,8 +3,8 @@ import { endOf, type History, type Operation } from "../../../checker/history/op
 import type { StaleRead } from "../../../checker/staleness/details.js";
 import { checkStaleness } from "../../../checker/staleness/staleness.js";
 import { wilsonInterval } from "../../../checker/staleness/wilson.js";
-import { between, drawn, forAll, oneOf } from "../../drawn.js";
-import { rounds } from "../../rounds.js";
+import { between, drawn, forAll, oneOf } from "../../support/drawn.js";
+import { rounds } from "../../support/rounds.js";
 import { isAtomic, smallestK } from "./brute.js";
 import { cas, history, type Line, r, randomHistory, w } from "./histories.js";
 

@@ -7,9 +7,9 @@ import type { HistoryEvent, Json } from "../../../checker/history/event.js";
 import { pairEvents } from "../../../checker/history/pair.js";
 import { checkJobs } from "../../../checker/workload/jobs.js";
 import { checkLock } from "../../../checker/workload/lock.js";
-import { drawn, forAll } from "../../drawn.js";
-import { rounds } from "../../rounds.js";
-import { expectStatus } from "../../wording.js";
+import { drawn, forAll } from "../../support/drawn.js";
+import { rounds } from "../../support/rounds.js";
+import { expectStatus } from "../../support/wording.js";
 import { VerdictCounts } from "./random-history.js";
 import { expectCompleteProof } from "./shown-proofs.js";
 

@@ -3,9 +3,9 @@ import { checkHistory } from "../../../checker/check-history.js";
 import type { HistoryEvent } from "../../../checker/history/event.js";
 import { pairEvents } from "../../../checker/history/pair.js";
 import { checkLock } from "../../../checker/workload/lock.js";
-import { drawn, forAll } from "../../drawn.js";
-import { rounds } from "../../rounds.js";
-import { expectStatus } from "../../wording.js";
+import { drawn, forAll } from "../../support/drawn.js";
+import { rounds } from "../../support/rounds.js";
+import { expectStatus } from "../../support/wording.js";
 import { permutations } from "./permutations.js";
 import { VerdictCounts } from "./random-history.js";
 

@@ -5,8 +5,8 @@ import { endOf, type History, type Operation } from "../../../checker/history/op
 import { checkBank } from "../../../checker/workload/bank.js";
 import { checkCounter, checkPnCounter } from "../../../checker/workload/counter.js";
 import { checkUniqueIds } from "../../../checker/workload/unique-ids.js";
-import { drawn, forAll } from "../../drawn.js";
-import { rounds } from "../../rounds.js";
+import { drawn, forAll } from "../../support/drawn.js";
+import { rounds } from "../../support/rounds.js";
 import { inTurn } from "../history/in-turn.js";
 import { okRows } from "./ok-rows.js";
 import { generateHistory, historyOf, isLinearizable, VerdictCounts } from "./random-history.js";

@@ -4,8 +4,8 @@ import { endOf, type History, type Operation } from "../../../checker/history/op
 import { checkCausalReverse } from "../../../checker/workload/causal-reverse.js";
 import { checkLongFork } from "../../../checker/workload/long-fork.js";
 import { checkMonotonic } from "../../../checker/workload/monotonic.js";
-import { drawn, forAll } from "../../drawn.js";
-import { rounds } from "../../rounds.js";
+import { drawn, forAll } from "../../support/drawn.js";
+import { rounds } from "../../support/rounds.js";
 import { okRows } from "./ok-rows.js";
 import { permutations } from "./permutations.js";
 import { generateHistory, historyOf, isLinearizable, VerdictCounts } from "./random-history.js";

@@ -3,8 +3,8 @@ import type { Json } from "../../../checker/history/event.js";
 import type { Operation } from "../../../checker/history/operation.js";
 import { checkFifoQueue } from "../../../checker/workload/queue.js";
 import { checkTotalQueue } from "../../../checker/workload/total-queue.js";
-import { drawn, forAll } from "../../drawn.js";
-import { rounds } from "../../rounds.js";
+import { drawn, forAll } from "../../support/drawn.js";
+import { rounds } from "../../support/rounds.js";
 import { okRows } from "./ok-rows.js";
 import { generateHistory, historyOf, isLinearizable, VerdictCounts } from "./random-history.js";
 

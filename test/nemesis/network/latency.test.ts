@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { draw } from "../../../checker/base/random.js";
 import { sampleDelayMs } from "../../../nemesis/network/latency.js";
 import { DISTRIBUTIONS, type Distribution } from "../../../nemesis/system.js";
-import { chooseSeed } from "../../rounds.js";
+import { chooseSeed } from "../../support/rounds.js";
 
 const seed = chooseSeed("latency");
 

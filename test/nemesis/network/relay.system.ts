@@ -2,7 +2,7 @@ import { afterEach, describe, expect, test } from "vitest";
 import { draw } from "../../../checker/base/random.js";
 import { openRelay } from "../../../nemesis/network/relay.js";
 import { CLIENTS } from "../../../nemesis/system.js";
-import { chooseSeed } from "../../rounds.js";
+import { chooseSeed } from "../../support/rounds.js";
 import { dial, startServer, TRANSPORTS, waitUntil } from "./peers.js";
 import {
   closeAll,

@@ -5,7 +5,7 @@ import { DRAWN_KINDS } from "../../../nemesis/schedule/draw-faults.js";
 import { listCutLinks, PARTITION_PATTERNS } from "../../../nemesis/schedule/grudge.js";
 import { validateSchedule } from "../../../nemesis/schedule/validate-schedule.js";
 import { CLIENTS, CUT_MODES } from "../../../nemesis/system.js";
-import { chooseSeed, rounds } from "../../rounds.js";
+import { chooseSeed, rounds } from "../../support/rounds.js";
 import { drawSchedule, drawTurn, FIVE_NODES } from "../draw-schedule.js";
 
 const laws = { seed: chooseSeed("drawn faults"), numRuns: rounds(300) };

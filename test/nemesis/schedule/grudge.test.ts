@@ -20,7 +20,7 @@ import {
   PARTITION_PATTERNS,
 } from "../../../nemesis/schedule/grudge.js";
 import { CLIENTS } from "../../../nemesis/system.js";
-import { chooseSeed, rounds } from "../../rounds.js";
+import { chooseSeed, rounds } from "../../support/rounds.js";
 
 const seed = chooseSeed("grudge laws");
 const laws = { seed, numRuns: rounds(1000) };

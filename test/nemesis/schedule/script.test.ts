@@ -4,7 +4,7 @@ import { FAULT_KINDS } from "../../../nemesis/fault.js";
 import { DRAWN_KINDS } from "../../../nemesis/schedule/draw-faults.js";
 import { completeGrudge, isolate } from "../../../nemesis/schedule/grudge.js";
 import { readScript, type Script } from "../../../nemesis/schedule/script.js";
-import { chooseSeed, rounds } from "../../rounds.js";
+import { chooseSeed, rounds } from "../../support/rounds.js";
 import { drawSchedule } from "../draw-schedule.js";
 
 const seed = chooseSeed("scripts");

@@ -1,8 +1,8 @@
 /** Every protocol mode keeps its promises. More seeds: `npm run soak -- conformance`. */
 
 import { describe, expect, test } from "vitest";
-import { longTest } from "../../long-tests.js";
-import { rounds } from "../../rounds.js";
+import { longTest } from "../../support/long-tests.js";
+import { rounds } from "../../support/rounds.js";
 import { simulateCluster } from "./hunt/simulate-cluster.js";
 import { NO_PROMISES, PROMISES } from "./modes.js";
 import { firstWithout, seedsWhere } from "./protocol/simulated.js";

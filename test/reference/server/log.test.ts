@@ -5,7 +5,7 @@ import * as fc from "fast-check";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { DamagedLogError, encodeRecord, Log } from "../../../src/reference/server/log.js";
 import type { Json } from "../../../src/reference/server/protocol/wire.js";
-import { catchMessage, hideFolders } from "../../wording.js";
+import { catchMessage, hideFolders } from "../../support/wording.js";
 
 let folder: string;
 let file: string;

@@ -2,7 +2,7 @@
 
 import { describe, expect, test } from "vitest";
 import { pairEvents } from "../../../../checker/index.js";
-import { isSoakRun } from "../../../rounds.js";
+import { isSoakRun } from "../../../support/rounds.js";
 import { createBugHunt, huntBug, huntWithSeed, withoutBug } from "./hunt.js";
 import { PATCHED_BUGS } from "./patched-bugs.js";
 import { ALL_BUGS, applyPatch } from "./variants.js";

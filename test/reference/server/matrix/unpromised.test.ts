@@ -8,7 +8,7 @@ import {
   PROPERTIES,
 } from "../../../../src/reference/modes/promises.js";
 import { planReference } from "../../../config/plan-test.js";
-import { oneIn } from "../../../long-tests.js";
+import { oneIn } from "../../../support/long-tests.js";
 import { evaluateProperties } from "./outcome.js";
 import { COMMON_FLAGS, isPromised, MATRIX_ROWS, toSetting } from "./rows.js";
 

@@ -20,8 +20,8 @@ import type {
 } from "../../../../src/reference/server/protocol/wire.js";
 import { workloads } from "../../../../src/workload/presets.js";
 import type { Workload } from "../../../../src/workload/workload.js";
-import { longTest } from "../../../long-tests.js";
-import { rounds } from "../../../rounds.js";
+import { longTest } from "../../../support/long-tests.js";
+import { rounds } from "../../../support/rounds.js";
 import { type ClusterSimulationResult, simulateCluster } from "../hunt/simulate-cluster.js";
 import { agree, type Dump, firstWithout, isWhole, type Simulated } from "./simulated.js";
 import { leaderConfig } from "./single-node.js";

@@ -13,8 +13,8 @@ import type {
   Request,
 } from "../../../../src/reference/server/protocol/wire.js";
 import { Ring } from "../../../../src/reference/server/quorum/ring.js";
-import { longTest } from "../../../long-tests.js";
-import { rounds } from "../../../rounds.js";
+import { longTest } from "../../../support/long-tests.js";
+import { rounds } from "../../../support/rounds.js";
 import { simulateCluster } from "../hunt/simulate-cluster.js";
 import {
   converges,

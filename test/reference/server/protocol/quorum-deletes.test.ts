@@ -6,7 +6,7 @@ import type { Effect } from "../../../../src/reference/server/protocol/protocol.
 import { Simulation } from "../../../../src/reference/server/protocol/simulate.js";
 import type { Json, QuorumConfig } from "../../../../src/reference/server/protocol/wire.js";
 import { Ring } from "../../../../src/reference/server/quorum/ring.js";
-import { rounds } from "../../../rounds.js";
+import { rounds } from "../../../support/rounds.js";
 import { converges, DELETES, FIVE_NODES, firstWithout } from "./simulated.js";
 import { OK, quorumConfig, replies, SingleNode, sentMessages, sentTo } from "./single-node.js";
 

@@ -9,7 +9,7 @@ import { Simulation } from "../../../../src/reference/server/protocol/simulate.j
 import type { Json, QuorumConfig } from "../../../../src/reference/server/protocol/wire.js";
 import { MerkleTree } from "../../../../src/reference/server/quorum/merkle.js";
 import { Ring } from "../../../../src/reference/server/quorum/ring.js";
-import { rounds } from "../../../rounds.js";
+import { rounds } from "../../../support/rounds.js";
 import { type ClusterSimulationResult, simulateCluster } from "../hunt/simulate-cluster.js";
 import { converges, FIVE_NODES, healthsOf, seedsWhere, WITHOUT_KILLS } from "./simulated.js";
 import { OK, quorumConfig, replies, SingleNode, sentMessages, sentTo } from "./single-node.js";

@@ -13,7 +13,7 @@ import type { Json, RaftConfig } from "../../../../src/reference/server/protocol
 import type { RaftCore } from "../../../../src/reference/server/raft/raft.js";
 import { Draws } from "../../../checker/isolation/random.js";
 import { drawsOf } from "../../../checker/linearizability/random.js";
-import { rounds } from "../../../rounds.js";
+import { rounds } from "../../../support/rounds.js";
 import { loadCreateCore } from "../hunt/variants.js";
 import { raftConfig } from "./single-node.js";
 

@@ -4,7 +4,7 @@ import { lastWriteWins } from "../../../../src/reference/server/protocol/last-wr
 import { vectorClock } from "../../../../src/reference/server/protocol/vector-clock.js";
 import type { Versioning } from "../../../../src/reference/server/protocol/versioning.js";
 import type { Json } from "../../../../src/reference/server/protocol/wire.js";
-import { rounds } from "../../../rounds.js";
+import { rounds } from "../../../support/rounds.js";
 
 const NODES = ["n1", "n2", "n3"];
 

@@ -4,7 +4,7 @@ import { fileURLToPath } from "node:url";
 import { transform } from "esbuild";
 
 const FOLDERS = ["checker", "nemesis", "src", "test"].map(
-  (name) => new URL(`../${name}/`, import.meta.url).href,
+  (name) => new URL(`../../${name}/`, import.meta.url).href,
 );
 
 const isSource = (url) =>

@@ -7,7 +7,7 @@
  */
 
 import * as fc from "fast-check";
-import { draw as hash } from "../checker/base/random.js";
+import { draw as hash } from "../../checker/base/random.js";
 
 /** Returns a number that is uniform in [0, 1). */
 export type Draw = () => number;

@@ -7,15 +7,15 @@ import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { split } from "shlex";
 import { expect, test } from "vitest";
-import type { IsolationDetails } from "../checker/isolation/details.js";
-import type { RunVerdict } from "../checker/judge.js";
-import type { LinearizabilityDetails } from "../checker/linearizability/details.js";
-import { runCommand } from "../src/cli/run-command.js";
-import { readTestFlags } from "../src/cli/test-options.js";
-import { requireDatabase } from "../src/config/load.js";
-import { withOptions } from "../src/config/options.js";
-import { requireResolved } from "../src/config/resolve-test.js";
-import { kvtestHere, repoRoot } from "./cli/kvtest.js";
+import type { IsolationDetails } from "../../checker/isolation/details.js";
+import type { RunVerdict } from "../../checker/judge.js";
+import type { LinearizabilityDetails } from "../../checker/linearizability/details.js";
+import { runCommand } from "../../src/cli/run-command.js";
+import { readTestFlags } from "../../src/cli/test-options.js";
+import { requireDatabase } from "../../src/config/load.js";
+import { withOptions } from "../../src/config/options.js";
+import { requireResolved } from "../../src/config/resolve-test.js";
+import { kvtestHere, repoRoot } from "../cli/kvtest.js";
 
 const gallery = join(repoRoot, "runs/gallery");
 const names = readdirSync(gallery, { withFileTypes: true })

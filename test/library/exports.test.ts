@@ -4,7 +4,7 @@ import { join } from "node:path";
 import vm from "node:vm";
 import { build } from "esbuild";
 import { expect, test } from "vitest";
-import { repoRoot } from "./cli/kvtest.js";
+import { repoRoot } from "../cli/kvtest.js";
 
 test("the checkers can be bundled for browsers and check a history without Node", async () => {
   const { outputFiles } = await build({
