@@ -1,14 +1,23 @@
 // Bundles the declarations that the compiler has written, with those of the bundled packages, which
-// users do not install. This takes seconds, so `npm ci` and `npm pack` do it, but not `npm run build`.
-// The result is dist/types, in this package or in the copy of it that the argument names.
-import { rmSync } from "node:fs";
-import { join } from "node:path";
+// users do not install. A run does not need them, so `npm pack` does this, but not `npm ci`.
+import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { fileURLToPath } from "node:url";
 import { rollup } from "rollup";
 import { dts } from "rollup-plugin-dts";
 
 const fromDist = (path) => fileURLToPath(new URL(`../dist/${path}`, import.meta.url));
-const dir = process.argv[2] === undefined ? fromDist("types") : join(process.argv[2], "dist/types");
+
+// The help of an option is part of its type. Editors show it as hover text only if it is a comment
+// too.
+const OPTION =
+  /(?<!\*\/\n)^( +)((?:readonly )?[\w"-]+: (?:import\("[^"]+"\)\.)?Option<"(.+?)", )/gm;
+for (const name of readdirSync(fromDist("src"), { recursive: true, encoding: "utf8" })) {
+  if (!name.endsWith(".d.ts")) continue;
+  const file = fromDist(`src/${name}`);
+  const text = readFileSync(file, "utf8");
+  const commented = text.replaceAll(OPTION, "$1/** $3 */\n$1$2");
+  if (commented !== text) writeFileSync(file, commented);
+}
 
 const bundle = await rollup({
   input: {
@@ -25,5 +34,5 @@ const bundle = await rollup({
     if (!warning.message.includes("private shared type exports")) throw new Error(warning.message);
   },
 });
-rmSync(dir, { recursive: true, force: true });
-await bundle.write({ dir, chunkFileNames: "shared-[name].ts" });
+rmSync(fromDist("types"), { recursive: true, force: true });
+await bundle.write({ dir: fromDist("types"), chunkFileNames: "shared-[name].ts" });

@@ -1,8 +1,9 @@
 // Builds all JavaScript of the package: its programs and exports, the script of the report, and the
-// programs for remote hosts. The compiler only checks types and writes declarations. `--modules`
-// also writes every module by itself, for benchmarks.
+// programs for remote hosts. It checks no types: `npm run lint` does that. `--modules` also writes
+// every module by itself, for benchmarks.
+import { execSync } from "node:child_process";
 import { chmodSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { dirname, join, relative } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { build } from "esbuild";
 import { createJiti } from "jiti";
@@ -143,15 +144,6 @@ for (const [name, schema] of Object.entries(JSON_SCHEMAS)) {
   writeFileSync(fromRoot(`dist/${name}`), JSON.stringify(schema));
 }
 
-// The help of an option is part of its type. Editors show it as hover text only if it is a comment
-// too.
-for (const file of listFiles("dist/src").filter((name) => name.endsWith(".d.ts"))) {
-  const text = readFileSync(fromRoot(file), "utf8");
-  const field =
-    /(?<!\*\/\n)^( +)((?:readonly )?[\w"-]+: (?:import\("[^"]+"\)\.)?Option<"(.+?)", )/gm;
-  if (field.test(text)) writeFileSync(fromRoot(file), text.replaceAll(field, "$1/** $3 */\n$1$2"));
-}
-
 // Each program is one file, so that it can be copied to a host without its packages. Some of them
 // are CommonJS.
 const hostPrograms = await build({
@@ -192,3 +184,10 @@ writeFileSync(fromRoot("dist/THIRD-PARTY-LICENSES.txt"), licenses.join(`\n${"-".
 
 // npx runs the bin of the project that it stands in as it is, without npm's own chmod.
 chmodSync(fromRoot("dist/src/cli/main.js"), 0o755);
+
+// Another project that installs this repository, from git or as a folder, needs the declarations
+// too. npm runs only "prepare" then, and not "prepack". INIT_CWD is the folder where npm was called.
+const { npm_lifecycle_event: script, INIT_CWD: caller = "." } = process.env;
+if (script === "prepare" && relative(fromRoot(""), caller).startsWith("..")) {
+  execSync("npm run build:types", { cwd: fromRoot(""), stdio: "inherit" });
+}

@@ -10,7 +10,8 @@ import { defaultExclude, defineConfig, type TestUserConfig } from "vitest/config
 import { hasAllRounds } from "./support/rounds.js";
 
 const BROKEN_STORES = "test/run/broken-stores.system.ts";
-const DOCUMENTATION = "test/docs/commands.system.ts";
+/** These files test the package as a user gets it, with its declarations. */
+const DOCUMENTATION = ["test/docs/{api,commands}.system.ts", "test/library/examples.system.ts"];
 
 /** `npm test` runs only a part of these files. It has run all of the others. */
 const SAMPLED = readdirSync("test", { recursive: true, encoding: "utf8" })
@@ -117,16 +118,21 @@ const SYSTEM: TestUserConfig = {
       },
     },
     {
-      // This is the longest file. Projects begin in the order of their names, so with one of its
-      // own it does not run alone at the end.
-      test: { ...SHARED_OPTIONS, name: "documentation", include: [DOCUMENTATION] },
+      // The commands of the manual are the longest file. Projects begin in the order of their names,
+      // so in this one it does not run alone at the end.
+      test: {
+        ...SHARED_OPTIONS,
+        name: "documentation",
+        include: DOCUMENTATION,
+        globalSetup: fileURLToPath(new URL("docs/prepare-package.mjs", import.meta.url)),
+      },
     },
     {
       test: {
         ...SHARED_OPTIONS,
         name: "system",
         include: ["test/**/*.system.ts"],
-        exclude: [BROKEN_STORES, DOCUMENTATION],
+        exclude: [BROKEN_STORES, ...DOCUMENTATION],
         env: { ROUNDS: "1" },
       },
     },

@@ -17,6 +17,8 @@ import {
   readPage,
 } from "./pages.js";
 
+const LINTERS = join(repoRoot, ".ci/lint");
+
 let archive: string;
 beforeAll(async () => void (archive = await pack()));
 
@@ -61,8 +63,8 @@ test.each(PAGES.filter(hasCommands))("the commands of %s print what it shows", a
 
 test("the package has every page and picture that its pages link to, and no sources or tests", async () => {
   const installed = join(await createProject(archive), "node_modules/kvtest");
-  const remark = join(repoRoot, "node_modules/.bin/remark");
-  const options = ["--frail", "--no-stdout", "--rc-path", join(repoRoot, ".remarkrc.json")];
+  const remark = join(LINTERS, "node_modules/.bin/remark");
+  const options = ["--frail", "--no-stdout", "--rc-path", join(LINTERS, "remarkrc.json")];
   const links = await execa(remark, [...options, ...PAGES], { cwd: installed, reject: false });
   expect(links.exitCode, links.stderr).toBe(0);
 
@@ -100,7 +102,7 @@ test.each([
   ["publint", "run", "--strict"],
   ["attw", "--profile", "esm-only"],
 ])("%s finds nothing wrong with the package", async (program, ...options) => {
-  const bin = join(repoRoot, "node_modules/.bin", program);
+  const bin = join(LINTERS, "node_modules/.bin", program);
   const { exitCode, all } = await execa(bin, [...options, archive], {
     cwd: dirname(archive),
     reject: false,

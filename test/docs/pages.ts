@@ -54,7 +54,7 @@ export const listAnchors = (markdown: string): readonly string[] =>
 
 /**
  * The archive of `npm pack`. From a copy without scripts: they would build again while other tests
- * use the build.
+ * use the build. The declarations come from prepare-package.mjs.
  */
 export async function pack(): Promise<string> {
   const copy = freshDir();
@@ -63,7 +63,6 @@ export async function pack(): Promise<string> {
   for (const part of ["dist", "src", "runs/gallery", "README.md", "LICENSE"]) {
     cpSync(join(repoRoot, part), join(copy, part), { recursive: true });
   }
-  await execa(process.execPath, [join(repoRoot, "src/build-types.mjs"), copy]);
   return join(copy, (await execa("npm", ["pack", "--silent"], { cwd: copy })).stdout);
 }
 

@@ -1,16 +1,14 @@
 /**
- * Generates the reference of commands, settings and fields from their declarations. `vitest -u`
- * writes the pages.
+ * Generates the reference of commands and settings from their declarations. `vitest -u` writes the
+ * pages.
  */
 
 import { join } from "node:path";
 import { Help, type Option } from "commander";
-import ts from "typescript";
 import { expect, test } from "vitest";
 import { toKebabCase } from "../../checker/base/text.js";
 import { COMMAND_GROUPS, COMMANDS } from "../../src/cli/commands.js";
 import { FAULT_SETTINGS } from "../../src/config/faults.js";
-import { databaseDefinition } from "../../src/database/definition-schema.js";
 import { type Options, readMeta } from "../../src/option.js";
 import { MODE_NAMES, MODES } from "../../src/reference/modes/modes.js";
 import { SHARED_SETTINGS } from "../../src/reference/settings.js";
@@ -109,88 +107,5 @@ test("the reference has every workload and setting", async () => {
       ["all modes", SHARED_SETTINGS],
       ...MODE_NAMES.map((mode) => [mode, MODES[mode].settings] as const),
     ]),
-  ]);
-});
-
-/** The title of each section, and its exported type. */
-const TYPES = {
-  Suite: "SuiteDefinition",
-  "Tests of a suite": "TestDefinition",
-  Database: "DatabaseDefinition",
-  Start: "LaunchTemplate",
-  Nodes: "NodeDefinition",
-  Requests: "HttpRequest",
-  TLS: "TlsSettings",
-  Promises: "Promises",
-  "Previous version": "PreviousVersion",
-  Hardware: "HardwareFaultConfig",
-  Client: "DatabaseClient",
-};
-
-test("the reference has every field that the schema of a definition accepts, with its docstring", async () => {
-  const file = join(repoRoot, "dist/src/index.d.ts");
-  const program = ts.createProgram([file], {
-    module: ts.ModuleKind.NodeNext,
-    lib: ["lib.es5.d.ts"],
-    types: [],
-  });
-  const checker = program.getTypeChecker();
-  const exported = checker.getExportsOfModule(
-    checker.getSymbolAtLocation(program.getSourceFile(file)!)!,
-  );
-  const explained = new Set<string>();
-  /**
-   * A method is shown as it is written in JavaScript, with the options that it gets, and with its
-   * result.
-   */
-  const formatField = (field: ts.Symbol): string => {
-    const method = field.valueDeclaration;
-    if (method === undefined || !ts.isMethodSignature(method)) return `\`${field.name}\``;
-    const parameters = method.parameters.map((parameter) => {
-      if (parameter.name.getText() !== "options") return parameter.name.getText();
-      const names = checker
-        .getTypeAtLocation(parameter)
-        .getProperties()
-        .map(({ name }) => name);
-      // Only kvtest's own clients use these two.
-      return `{ ${names.filter((name) => !["onExchange", "onRedirect"].includes(name)).join(", ")} }`;
-    });
-    return `\`${field.name}(${parameters.join(", ")}): ${method.type!.getText()}\``;
-  };
-  const listFields = (type: string) =>
-    checker
-      .getDeclaredTypeOfSymbol(
-        checker.getAliasedSymbol(exported.find(({ name }) => name === type)!),
-      )
-      .getProperties()
-      .map((field) => ({
-        name: field.name,
-        shown: formatField(field),
-        text: ts.displayPartsToString(field.getDocumentationComment(checker)),
-      }))
-      .filter(({ text }) => !/Set\s+by\s+(?:kvtest|`--)/.test(text));
-  expect(
-    listFields(TYPES.Database)
-      .map(({ name }) => name)
-      .toSorted(),
-  ).toEqual(Object.keys(databaseDefinition.shape).toSorted());
-  const sections = Object.entries(TYPES).flatMap(([title, type]) => {
-    const fields = listFields(type);
-    const rows = fields.filter(({ text }) => text !== "" && !explained.has(text));
-    const others = fields.filter((field) => !rows.includes(field)).map(({ shown }) => shown);
-    for (const { text } of rows) explained.add(text);
-    return [
-      `## ${title}`,
-      formatTable(
-        ["field", "meaning"],
-        rows.map(({ shown, text }) => [shown, text]),
-      ),
-      ...(others.length === 0 ? [] : [`Also: ${others.join(", ")}.`]),
-    ];
-  });
-  await expectPage("fields.md", [
-    "# Fields",
-    "The fields of `kvtest.config.yaml` and of [definitions](definitions.md).",
-    ...sections,
   ]);
 });
