@@ -34,6 +34,11 @@ export interface SimulatedClusterOptions {
 
 /** The bounds of the delay of a message, as in a local network. */
 const LATENCY_MS = [0.2, 2] as const;
+/**
+ * How long a client needs to find that a node is down. A client without a rate tries again at once,
+ * so with the delay of a message, a short outage would fill the history with thousands of refusals.
+ */
+const REFUSAL_MS = 5;
 /** The bounds of the time of a write, as on a solid-state disk. */
 const DISK_WRITE_MS = [0.1, 2] as const;
 /**
@@ -215,7 +220,7 @@ class SimulatedChannel implements Channel {
 
       const { from, to } = this.#link;
       if (!this.usable || !this.#sim.isUp(to)) {
-        this.reset();
+        this.reset(REFUSAL_MS);
         return;
       }
       // Replies and timeouts are both scheduled on the virtual clock, so that `drive` notices them.
@@ -227,7 +232,7 @@ class SimulatedChannel implements Channel {
    * Breaks the connection after the node was killed. Pending requests fail unless the client link
    * is cut.
    */
-  reset(): void {
+  reset(afterMs: number = LATENCY_MS[0]): void {
     this.usable = false;
     const notify = (): void => {
       // A reset cannot cross a cut link either. The request then ends with its timeout.
@@ -236,7 +241,7 @@ class SimulatedChannel implements Channel {
         end({ ok: null, error: "reset", message: "connection closed" });
       }
     };
-    this.#time.after(LATENCY_MS[0], notify);
+    this.#time.after(afterMs, notify);
     this.#onClose(this);
   }
 

@@ -31,7 +31,7 @@ test("replicas whose lists differ only after a long common beginning are recount
     timeLimit: "4s",
     rate: 200,
     workload: "list-append",
-    seed: 10,
+    seed: 17,
   } as const;
   const faults = {
     faults:
