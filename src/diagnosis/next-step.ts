@@ -1,42 +1,10 @@
-/** What to do about an unknown verdict. Every command and page gives the same advice. */
+/** Chooses the advice for an unknown verdict. */
 
 import type { CheckerName } from "../../checker/checker-names.js";
 import { findDetails } from "../../checker/checks.js";
 import { isEvidence, type RunVerdict } from "../../checker/judge.js";
 import type { CheckResult } from "../../checker/verdict.js";
-
-/** The advice, by the name of the section of src/docs/unknown.md that says more. */
-export const ADVICE = {
-  "nothing-was-expected":
-    "Say what must hold. For registers, that may be --expect linearizable or --expect converges,durable. Most other workloads have a check of their own name, such as --expect counter.",
-  "the-run-tested-too-little":
-    "If requests failed, try the database with kvtest doctor. If a fault had no effect or no time, raise --time-limit, and check that the nodes talk to each other.",
-  "a-situation-was-not-reached":
-    "Look at these trials in the report. If the failover takes longer than `failover` in the definition says, raise that field. If the database has no failover, write `failover: never`.",
-  "a-fault-had-no-effect":
-    "Correct what the reason names, or take that fault, action or promise out of the definition.",
-  "the-run-failed":
-    "Correct what the error above names. kvtest doctor tries to start the database and to use it.",
-  "the-run-was-interrupted": "Run it again, and let it finish.",
-  "the-run-did-not-finish":
-    "Look for the cause in the errors and the logs of the report. If faults kept the database down, end them sooner. If it is slow, raise --time-limit, --timeout or --recovery-timeout.",
-  "the-machine-was-too-busy":
-    "Run it again on a machine that is less busy and has free disk space.",
-  "the-replicas-could-not-be-compared":
-    'Make sure that every node can be read at the end. If the replicas need more time, expect "converges within 2m".',
-  "a-limit-could-not-be-measured":
-    "Raise --time-limit or --rate, so that there are more operations to measure. If the expectation is about a fault, inject that too. If kvtest was stalled, use a quieter machine instead.",
-  "a-check-could-not-decide":
-    "Add the option that the reason names, if it names one. If a search was too long, use fewer clients or more keys, or raise --steps-max of kvtest check. If there was too little to check, raise --time-limit.",
-  "a-history-from-elsewhere-is-undecided":
-    "If the history lacks something, record one that has it. If the reason names an option, add it. If a search was too long, raise --steps-max.",
-  "a-checker-failed":
-    "Correct the checker, or report the bug if it is one of kvtest. --json prints its stack trace.",
-  "a-campaign-is-incomplete":
-    "If results are missing, run the same command again. If runs proved nothing, repeat one of them with kvtest run, which says why.",
-} as const;
-
-export type NextStep = keyof typeof ADVICE;
+import type { NextStep } from "./advice.js";
 
 /** The advice if the checker with this name could not decide. */
 const OF_CHECKER = new Map<CheckerName, NextStep>([

@@ -16,9 +16,10 @@ import type { Reached } from "../../checker/run/situation-count.js";
 import { sumReached } from "../../checker/run/situations.js";
 import { describeOutcomes } from "../../checker/run/tested.js";
 import type { RunConfig } from "../core/test-spec.js";
+import type { NextStep } from "./advice.js";
 import { describeSubject, formatSubject } from "./describe.js";
 import { capitalize, truncate } from "./format.js";
-import { findNextStep, type NextStep } from "./next-step.js";
+import { findNextStep } from "./next-step.js";
 import { type Scorecard, scoreVerdict } from "./scorecard.js";
 import type { Diagnosis } from "./violations.js";
 

@@ -19,6 +19,7 @@ import type { FaultKind } from "../../nemesis/fault.js";
 import type { RecordedMessage } from "../core/message.js";
 import type { RunConfig } from "../core/test-spec.js";
 import { chooseCommand } from "../core/test-spec.js";
+import { ADVICE } from "../diagnosis/advice.js";
 import { groupCuts } from "../diagnosis/cuts.js";
 import { describeNemesis, describeStore, describeWorkload } from "../diagnosis/describe.js";
 import { listUndecided } from "../diagnosis/diagnosis-text.js";
@@ -33,7 +34,6 @@ import {
 } from "../diagnosis/format.js";
 import { chooseMessageFormat } from "../diagnosis/message-format.js";
 import { listMessages, type MessageFormat } from "../diagnosis/messages.js";
-import { ADVICE } from "../diagnosis/next-step.js";
 import { findReached, outlineVerdict } from "../diagnosis/outline.js";
 import { collectFaults, endOfHistory, type RecordedFault } from "../diagnosis/spans.js";
 import type { TrialTable } from "../diagnosis/trial-table.js";

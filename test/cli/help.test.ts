@@ -1,3 +1,4 @@
+import { readFileSync } from "node:fs";
 import { execa } from "execa";
 import { split } from "shlex";
 import { expect, test } from "vitest";
@@ -88,7 +89,7 @@ test("an unknown command or option exits with 254 and suggests the right one", a
   ]);
 });
 
-test("--version and --help load no command", async () => {
+test("--version and --help load no command and no checker", async () => {
   const hook = `import { writeSync } from "node:fs";
     export function load(url, context, next) { writeSync(2, url + "\\n"); return next(url, context); }`;
   const register = `import { register } from "node:module"; register(${JSON.stringify(dataUrl(hook))});`;
@@ -99,6 +100,8 @@ test("--version and --help load no command", async () => {
     const loaded = await loadedBy(flag);
     expect(loaded).toContain("/chunks/program-");
     expect(loaded.match(/\/chunks\/[\w-]+-command-\w+\.js/g)).toBeNull();
+    const code = loaded.match(/^file:.*/gm)!.map((url) => readFileSync(new URL(url), "utf8"));
+    expect(code.join().includes("function judgeHistory(")).toBe(false);
   }
   expect(await loadedBy("doctor --help")).toContain("/chunks/doctor-command-");
 });

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { type CheckOptions, checkHistory } from "../../checker/check-history.js";
-import { ADVICE, findNextStep } from "../../src/diagnosis/next-step.js";
+import { ADVICE } from "../../src/diagnosis/advice.js";
+import { findNextStep } from "../../src/diagnosis/next-step.js";
 import { events, inTurn } from "../checker/history/in-turn.js";
 import { COMPLETE, inject, toHistory } from "../checker/run/complete-run.js";
 

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { ADVICE } from "../../src/diagnosis/next-step.js";
+import { ADVICE } from "../../src/diagnosis/advice.js";
 import { kvtestHere } from "../cli/kvtest.js";
 import { isShown, listAnchors, listBlocks, listCommands, PAGES, readPage } from "./pages.js";
 
