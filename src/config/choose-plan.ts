@@ -133,15 +133,26 @@ export function createPlan(
   return schedule ? createWrittenPlan([schedule]) : createStandardPlan(input, problems);
 }
 
-/** Why the plan of this test cannot run on its database and with its clients. */
+/** The trials that `--trials` has chosen, and what is wrong with that option. */
+export interface NamedTrials {
+  readonly trials: readonly Trial[];
+  readonly problems: readonly string[];
+}
+
+/**
+ * Why the plan of this test cannot run on its database and with its clients. Planning takes long, so
+ * a caller that has already chosen the trials by name passes them on.
+ */
 export function findPlanProblems(
   input: PlanInput & Pick<ResolvedTest, "test" | "written">,
+  named?: NamedTrials,
 ): readonly string[] {
   const { nemesis, concurrency } = input.test;
   const problems = input.written === null ? findUnsupportedKinds(input) : [];
   if (problems.length > 0) return problems;
 
-  const faults = listFaults(createPlan(input, problems).known);
+  problems.push(...(named?.problems ?? []));
+  const faults = listFaults(named?.trials ?? createPlan(input, problems).known);
   const source = nemesis.script === undefined ? "" : `${nemesis.script}: `;
   problems.push(...findUnsupportedFaults(input, faults).map((problem) => source + problem));
 

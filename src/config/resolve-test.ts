@@ -17,7 +17,7 @@ import { createStandardPlan } from "../plan/standard-plan.js";
 import { limitTime } from "../plan/written-plan.js";
 import { WORKLOADS } from "../workload/presets.js";
 import { listMethods, type Workload } from "../workload/workload.js";
-import { findPlanProblems, listFaultNames, readNemesis } from "./choose-plan.js";
+import { findPlanProblems, listFaultNames, type NamedTrials, readNemesis } from "./choose-plan.js";
 import { chooseExpectedChecks } from "./expected-checks.js";
 import { readWrittenTrials } from "./faults-file.js";
 import {
@@ -144,10 +144,9 @@ export function resolveOnCluster(
   const written = problems.length > 0 ? null : readWritten(loaded, input, problems);
   // Trials that are written down or chosen by name decide which kinds of faults there are, and how
   // long the run takes.
-  let fixedTrials = written;
-  if (fixedTrials === null && drawn.trials !== undefined && problems.length === 0) {
-    fixedTrials = createStandardPlan(input, []).known;
-  }
+  const isNamed = written === null && drawn.trials !== undefined && problems.length === 0;
+  const nameProblems: string[] = [];
+  const fixedTrials = isNamed ? createStandardPlan(input, nameProblems).known : written;
   let nemesis = drawn;
   if (fixedTrials !== null) {
     nemesis = {
@@ -208,7 +207,9 @@ export function resolveOnCluster(
 
   problems.push(...(database.findProblems?.(test) ?? []));
   if (problems.length > 0) return { ok: false, problems };
-  return checkPlan({ test, written, database, workload, loaded });
+
+  const named = isNamed ? { trials: fixedTrials!, problems: nameProblems } : undefined;
+  return checkPlan({ test, written, database, workload, loaded }, named);
 }
 
 /** Reads the trials of `--faults`. Returns null without that option, or after adding a problem. */
@@ -230,9 +231,12 @@ function readWritten(
 }
 
 /** Completes a resolved test, unless its plan cannot run on its database. */
-function checkPlan(parts: Omit<ResolvedTest, "checkers">): ParseResult<ResolvedTest> {
+function checkPlan(
+  parts: Omit<ResolvedTest, "checkers">,
+  named?: NamedTrials,
+): ParseResult<ResolvedTest> {
   const { checkers } = parts.loaded;
-  const problems = findPlanProblems(parts);
+  const problems = findPlanProblems(parts, named);
   return problems.length > 0
     ? { ok: false, problems }
     : { ok: true, value: { ...parts, checkers } };
