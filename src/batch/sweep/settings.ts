@@ -1,5 +1,6 @@
 /** Parses options with several values each and combines them into settings. Pure. */
 
+import { memoize } from "../../../checker/base/memoize.js";
 import { toKebabCase } from "../../../checker/base/text.js";
 import { FAULT_SETTINGS, isFaultSetting } from "../../config/faults.js";
 import { requireDatabase } from "../../config/load.js";
@@ -126,6 +127,9 @@ export async function loadDatabases(settings: readonly Setting[]): Promise<Datab
   return databases;
 }
 
+/** The tests of a sweep that were resolved so far. Several steps of its planning need the same ones. */
+const findResolved = memoize((_: Databases) => new Map<string, ParseResult<ResolvedTest>>());
+
 /** Resolves the test that `kvtest run` makes of a setting. Its database must be in `databases`. */
 export function resolveSetting(
   databases: Databases,
@@ -133,7 +137,11 @@ export function resolveSetting(
   seed: number,
 ): ParseResult<ResolvedTest> {
   const loaded = databases.get(setting["db"] ?? REFERENCE)!;
-  const resolved = resolveTest(withOptions(loaded, { ...toOptions(setting), seed }));
+  const known = findResolved(databases);
+  const key = JSON.stringify([setting, seed]);
+  const resolved =
+    known.get(key) ?? resolveTest(withOptions(loaded, { ...toOptions(setting), seed }));
+  known.set(key, resolved);
   if (!resolved.ok) return resolved;
 
   // That a setting leaves keys blocked is one of the things that a sweep is to show.
