@@ -24,6 +24,7 @@ import {
   findRecoveryLimit,
   waitFor,
 } from "./wait-for.js";
+import { workBetweenTrials } from "./watches.js";
 
 /**
  * A read-back also reads this many keys of earlier trials. A fault that destroys old data rarely
@@ -67,7 +68,7 @@ export async function readBack(run: Run, { isWalk }: Trial): Promise<boolean> {
     for (const key of allButFirst) tracker.settledKeys.add(key);
   }
   tracker.recentKeys.clear();
-  run.onReadBack?.(isRead && isSettled);
+  workBetweenTrials(run, () => run.onReadBack?.(isRead && isSettled));
   return isRead && !tracker.hasFailed && !run.signal.aborted;
 }
 

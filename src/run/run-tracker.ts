@@ -86,6 +86,8 @@ export class RunTracker {
   readonly writes = { acknowledged: [] as Json[], unknown: 0 };
   /** The longest time for which some fault was active, ms. */
   longestFaultMs = 0;
+  /** How long kvtest has computed between two trials since its last timer, ms. */
+  ownWorkMs = 0;
   /**
    * The operations of the latest trial that timed out before its faults were reverted. The database
    * may still be working on them.

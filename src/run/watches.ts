@@ -67,12 +67,16 @@ const TICKS = 10;
  * Records whenever a timer of kvtest is late by more than its own length. A machine that was too
  * busy to run kvtest on time has held up the nodes too.
  */
-export function watchLateness({ time, history, observer }: Run, stopped: AbortSignal): void {
+export function watchLateness(
+  { time, history, observer, tracker }: Run,
+  stopped: AbortSignal,
+): void {
   const watch = async (): Promise<void> => {
     let dueMs = time.nowMs() + TICK_MS;
     let meanMs = 0;
     for (let tick = 1; await sleepUntil(dueMs, stopped, time); tick++) {
-      const ms = Math.round(time.nowMs() - dueMs);
+      const ms = Math.max(0, Math.round(time.nowMs() - dueMs - tracker.ownWorkMs));
+      tracker.ownWorkMs = 0;
       if (ms > TICK_MS && !stopped.aborted) history.record("late", { ms });
 
       meanMs += (ms - meanMs) / TICKS;
@@ -81,6 +85,19 @@ export function watchLateness({ time, history, observer }: Run, stopped: AbortSi
     }
   };
   void watch();
+}
+
+/**
+ * Does work that blocks the timers, such as a check of the history, while no fault is in effect and
+ * the clients send nothing. It hides no outage and holds up no node, so it is not a stall. Only its
+ * processor time is excused: if kvtest had to wait for a processor, the machine was too busy.
+ */
+export function workBetweenTrials({ time, tracker }: Run, work: () => void): void {
+  const startMs = time.nowMs();
+  const before = process.cpuUsage();
+  work();
+  const { user, system } = process.cpuUsage(before);
+  tracker.ownWorkMs += Math.min(time.nowMs() - startMs, (user + system) / 1000);
 }
 
 const LEADER_POLL_MS = 250;
