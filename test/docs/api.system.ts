@@ -152,6 +152,17 @@ const TYPES = {
 };
 
 test("the reference has every field that the schema of a definition accepts, with its docstring", async () => {
+  // The order of the fields depends on what a checker has looked at before, so this is a new one.
+  const { file } = ENTRY_POINTS[0]!;
+  const program = ts.createProgram([file], {
+    module: ts.ModuleKind.NodeNext,
+    lib: ["lib.es5.d.ts"],
+    types: [],
+  });
+  const checker = program.getTypeChecker();
+  const exported = checker.getExportsOfModule(
+    checker.getSymbolAtLocation(program.getSourceFile(file)!)!,
+  );
   const explained = new Set<string>();
   /**
    * A method is shown as it is written in JavaScript, with the options that it gets, and with its
@@ -173,12 +184,14 @@ test("the reference has every field that the schema of a definition accepts, wit
   };
   const listFields = (type: string) =>
     checker
-      .getDeclaredTypeOfSymbol(MODULES[0]!.exports.find(({ name }) => name === type)!.symbol)
+      .getDeclaredTypeOfSymbol(
+        checker.getAliasedSymbol(exported.find(({ name }) => name === type)!),
+      )
       .getProperties()
       .map((field) => ({
         name: field.name,
         shown: formatField(field),
-        text: readDocstring(field),
+        text: ts.displayPartsToString(field.getDocumentationComment(checker)),
       }))
       .filter(({ text }) => !/Set\s+by\s+(?:kvtest|`--)/.test(text));
   expect(
@@ -232,25 +245,95 @@ function collectDeclarations(): ReadonlySet<ts.Node> {
   return found;
 }
 
-test("the report has every public type, and none of those that run a cluster", async () => {
-  const printer = ts.createPrinter({ removeComments: true });
-  // Neither the file of a type nor the help of an option is part of the API.
-  const declarations = [...collectDeclarations()].map((node) =>
-    printer
-      .printNode(ts.EmitHint.Unspecified, node, node.getSourceFile())
-      .replace(/^(export )?(declare )?/, "")
-      .replaceAll(/import\("[^"]+"\)\./g, "")
-      .replaceAll(/Option<"(?:[^"\\]|\\.)*"/g, "Option<string"),
+const EXPORTED = new Set(MODULES.flatMap(({ exports }) => exports.map(({ symbol }) => symbol)));
+
+const findName = (statement: ts.Node): ts.Node | undefined =>
+  ts.getNameOfDeclaration(
+    ts.isVariableStatement(statement)
+      ? statement.declarationList.declarations[0]
+      : (statement as ts.DeclarationStatement),
   );
+
+/**
+ * Finds a type that is computed from a schema of zod, or from a table that users cannot import.
+ * `Fields` is the table of the schemas of faults, and `INCONSISTENT` is a symbol.
+ */
+const COMPUTED = /\bz\.|\btypeof (?!INCONSISTENT\b)|\bFields\[/;
+
+const { NoTruncation, UseAliasDefinedOutsideCurrentScope } = ts.TypeFormatFlags;
+const toText = (type: ts.Type): string =>
+  checker.typeToString(type, undefined, NoTruncation | UseAliasDefinedOutsideCurrentScope);
+
+/** Writes a type out, with a line for each field and for each alternative that is not a word. */
+function expand(type: ts.Type): string {
+  if (type.isUnion()) {
+    const separator = type.types.every((one) => one.isLiteral()) ? " | " : "\n| ";
+    return type.types.map(expand).toSorted().join(separator);
+  }
+  if (checker.isTupleType(type)) {
+    return `[${checker
+      .getTypeArguments(type as ts.TypeReference)
+      .map(toText)
+      .join(", ")}]`;
+  }
+
+  const fields = type.getProperties().filter(({ declarations }) => declarations?.some(isOurs));
+  if (fields.length === 0) return toText(type);
+  const lines = fields.map((field) => {
+    const name = field.name + (field.flags & ts.SymbolFlags.Optional ? "?" : "");
+    return `    ${name}: ${toText(checker.getTypeOfSymbol(field))};`;
+  });
+  return ["{", ...lines.toSorted(), "}"].join("\n").replaceAll(/ \| undefined(?=;)/g, "");
+}
+
+/** Returns null for a value that is not exported, because the types that it gives are written out. */
+function formatDeclaration(statement: ts.Node): string | null {
+  const symbol = checker.getSymbolAtLocation(findName(statement)!)!;
+  if (ts.isVariableStatement(statement) && !EXPORTED.has(symbol)) return null;
+
+  const printer = ts.createPrinter({ removeComments: true });
+  const written = printer.printNode(ts.EmitHint.Unspecified, statement, statement.getSourceFile());
+  const isType = ts.isInterfaceDeclaration(statement) || ts.isTypeAliasDeclaration(statement);
+  // A generic type has no fields of its own to list, unless it inherits them.
+  const isComputed =
+    isType &&
+    COMPUTED.test(written) &&
+    (!statement.typeParameters || /extends [^{]*Parsed</.test(written));
+  const text = isComputed
+    ? `type ${symbol.name} = ${expand(checker.getDeclaredTypeOfSymbol(symbol))}`
+    : written;
+  // Neither the file of a type nor the help of an option is part of the API.
+  return text
+    .replace(/^(export )?(declare )?/, "")
+    .replaceAll(/import\("[^"]+"\)\./g, "")
+    .replaceAll(/Option<"(?:[^"\\]|\\.)*"/g, "Option<string");
+}
+
+test("the report has every public type, and none of zod or of those that run a cluster", async () => {
+  const all = [...collectDeclarations()].map((statement) => {
+    const name = findName(statement)!;
+    const isPublic =
+      ts.isModuleDeclaration(statement) || EXPORTED.has(checker.getSymbolAtLocation(name)!);
+    return { name: name.getText(), isPublic, text: formatDeclaration(statement) };
+  });
+  // A type that only helps to compute others is no longer mentioned once those are written out.
+  const shown = new Set(all.filter(({ isPublic }) => isPublic));
+  for (const { text } of shown) {
+    const words = new Set(text?.match(/\w+/g));
+    for (const parameter of text?.match(/(?<=<)\w+(?= extends)/g) ?? []) words.delete(parameter);
+    for (const other of all) if (words.has(other.name)) shown.add(other);
+  }
+
   const report = [
     ...MODULES.map(({ name, exports }) =>
       [`${name} exports`, ...exports.map((one) => one.name)].join("\n    "),
     ),
-    ...declarations.toSorted(),
+    ...[...shown].flatMap(({ text }) => text ?? []).toSorted(),
   ].join("\n\n");
 
   await expect(`${report}\n`).toMatchFileSnapshot("__snapshots__/public-types.txt");
-  expect(
-    report.match(/\b(ClusterKeeper|PickTrial|ResolvedTest|ConfiguredDatabase|TestCluster)\b/g),
-  ).toBeNull();
+  // Generic types such as `Option` may say that they are about a schema.
+  expect(report.match(/Zod(?!Type<Value|RawShape|Object<Fields>)\w+/g)).toBeNull();
+  const internal = /^(ClusterKeeper|PickTrial|ResolvedTest|ConfiguredDatabase|TestCluster)$/;
+  expect(all.map(({ name }) => name).filter((name) => internal.test(name))).toEqual([]);
 });
