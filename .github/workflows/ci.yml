@@ -37,6 +37,21 @@ jobs:
       - run: npm run lint
       - run: npm test
 
+  # Databases, browsers, real faults and all long tests. They need root and the packages of Debian.
+  system:
+    runs-on: ubuntu-latest
+    timeout-minutes: 90
+    container:
+      image: node:20-bookworm
+      options: --privileged --init
+    steps:
+      - uses: actions/checkout@v4
+      - uses: mamba-org/setup-micromamba@v2
+        with:
+          micromamba-binary-path: /usr/local/bin/micromamba
+          init-shell: none
+      - run: .ci/run system
+
   # A test that needs Linux, through kvtest's container.
   container:
     strategy:
