@@ -7,6 +7,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { fileURLToPath } from "node:url";
 import { defaultExclude, defineConfig, type TestUserConfig } from "vitest/config";
+import { DefaultReporter, type TestModule } from "vitest/node";
 import { hasAllRounds } from "./support/rounds.js";
 
 const BROKEN_STORES = "test/run/broken-stores.system.ts";
@@ -80,9 +81,18 @@ const COMPUTING_OPTIONS = {
 
 const TEMPORARY_FOLDER = fileURLToPath(new URL("support/temporary-folder.mjs", import.meta.url));
 
+/** Prints the failures and the sum, and in a terminal the progress. */
+class FailureReporter extends DefaultReporter {
+  override printTestModule(file: TestModule): void {
+    if (!file.ok()) super.printTestModule(file);
+  }
+}
+
 /** `npm test`: everything that needs only Node.js, and passes on a machine of any speed. */
 const UNIT: TestUserConfig = {
   maxWorkers: availableParallelism(),
+  reporters: [new FailureReporter()],
+  silent: "passed-only",
   globalSetup: TEMPORARY_FOLDER,
   projects: [
     {

@@ -134,7 +134,8 @@ export async function repeatUntil<T>(
 /** Every test that tries again says so with this line, which `.ci/run` lists at its end. */
 export function reportRepetition(why: string): void {
   const { testPath = "", currentTestName = "" } = expect.getState();
-  console.warn(`REPEATED ${relative(repoRoot, testPath)} > ${currentTestName}: ${why}`);
+  // `npm test` does not show the console of a test that passes.
+  process.stderr.write(`REPEATED ${relative(repoRoot, testPath)} > ${currentTestName}: ${why}\n`);
 }
 
 /** The verdict is valid or invalid, not unknown. */
