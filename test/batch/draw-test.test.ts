@@ -11,6 +11,7 @@ import type { ResolvedTest, TestSource } from "../../src/core/resolved-test.js";
 import type { DatabaseDefinition } from "../../src/database/definition.js";
 import { runResolvedTest } from "../../src/harness/run-test.js";
 import { listKnownFaults } from "../config/plan-test.js";
+import { longTest } from "../support/long-tests.js";
 
 type DrawnTest = ResolvedTest & { readonly setting: Setting };
 
@@ -42,32 +43,39 @@ const kindsOf = (tests: readonly DrawnTest[]) =>
 const sizesOf = (tests: readonly DrawnTest[]) =>
   new Set(tests.map(({ test: { nodes } }) => nodes.length));
 
-test("forty seeds of a real database vary everything, and their options repeat the test", async () => {
-  const source = await requireDatabase("etcd");
-  const tests = drawMany(source, {}, 40);
-  const workloads = tests.map(({ test: { workload } }) => workload.name);
-  expect(workloads).toEqual(expect.arrayContaining(["register", "unique-register", "list-append"]));
-  expect(sizesOf(tests)).toEqual(new Set([1, 3]));
-  expect(tests.filter(({ test: { nodes } }) => nodes.length === 1).length).toBeLessThan(10);
-  expect(new Set(tests.map(({ setting }) => setting["trials"]))).toEqual(new Set(["random"]));
-  expect(tests.some(({ setting }) => setting["set snapshot-count"] === "10")).toBe(true);
-  expect(
-    tests.filter(({ setting }) => setting["set election-timeout"] === "200").length,
-  ).toBeGreaterThan(20);
-  expect([...kindsOf(tests)]).toEqual(
-    expect.arrayContaining(["partition", "kill", "pause", "rolling"]),
-  );
-  for (const { setting, test: drawn, written } of tests) {
-    expect(drawn.expectedChecks.filter((checkName) => checkName !== "converges")).not.toEqual([]);
-    expect(drawn.timeLimitMs).toBeLessThanOrEqual(30_000);
-    expect(resolveWith(source, { ...toOptions(setting), seed: String(drawn.seed) })).toMatchObject({
-      test: { ...drawn, nemesis: omit({ ...drawn.nemesis }, ["optional"]) },
-      written,
-    });
-  }
-});
+longTest(
+  "forty seeds of a real database vary everything, and their options repeat the test",
+  async () => {
+    const source = await requireDatabase("etcd");
+    const tests = drawMany(source, {}, 40);
+    const workloads = tests.map(({ test: { workload } }) => workload.name);
+    expect(workloads).toEqual(
+      expect.arrayContaining(["register", "unique-register", "list-append"]),
+    );
+    expect(sizesOf(tests)).toEqual(new Set([1, 3]));
+    expect(tests.filter(({ test: { nodes } }) => nodes.length === 1).length).toBeLessThan(10);
+    expect(new Set(tests.map(({ setting }) => setting["trials"]))).toEqual(new Set(["random"]));
+    expect(tests.some(({ setting }) => setting["set snapshot-count"] === "10")).toBe(true);
+    expect(
+      tests.filter(({ setting }) => setting["set election-timeout"] === "200").length,
+    ).toBeGreaterThan(20);
+    expect([...kindsOf(tests)]).toEqual(
+      expect.arrayContaining(["partition", "kill", "pause", "rolling"]),
+    );
+    for (const { setting, test: drawn, written } of tests) {
+      expect(drawn.expectedChecks.filter((checkName) => checkName !== "converges")).not.toEqual([]);
+      expect(drawn.timeLimitMs).toBeLessThanOrEqual(30_000);
+      expect(
+        resolveWith(source, { ...toOptions(setting), seed: String(drawn.seed) }),
+      ).toMatchObject({
+        test: { ...drawn, nemesis: omit({ ...drawn.nemesis }, ["optional"]) },
+        written,
+      });
+    }
+  },
+);
 
-test("a fault that is not promised is drawn on request, and known as such", async () => {
+longTest("a fault that is not promised is drawn on request, and known as such", async () => {
   const source = await defineStore({ survives: ["power-failure"] });
   const listFor = (nemesis: string, settings = {}) => {
     const drawn = drawTest(source, { nemesis, ...settings }, { seed: 1 });
@@ -110,28 +118,31 @@ test("options that are given are held fixed", () => {
   expect(new Set(tests.map(({ test: { rate } }) => rate)).size).toBeGreaterThan(5);
 });
 
-test("a definition gets only the faults and the nodes under which it keeps its promises", async () => {
-  const plain = drawMany(await defineStore({}), {}, 40);
-  expect(sizesOf(plain)).toEqual(new Set([3]));
-  expect([...kindsOf(plain)]).toEqual(expect.arrayContaining(["partition", "kill", "pause"]));
-  for (const kind of ["damage", "wipe", "clock"]) expect([...kindsOf(plain)]).not.toContain(kind);
+longTest(
+  "a definition gets only the faults and the nodes under which it keeps its promises",
+  async () => {
+    const plain = drawMany(await defineStore({}), {}, 40);
+    expect(sizesOf(plain)).toEqual(new Set([3]));
+    expect([...kindsOf(plain)]).toEqual(expect.arrayContaining(["partition", "kill", "pause"]));
+    for (const kind of ["damage", "wipe", "clock"]) expect([...kindsOf(plain)]).not.toContain(kind);
 
-  const fields = {
-    campaign: { nodes: [1, 5] },
-    survives: ["wipe"],
-    withoutFaults: ["pause", "kill-all"],
-  } as const;
-  const offered = drawMany(await defineStore(fields), {}, 80);
-  expect(sizesOf(offered)).toEqual(new Set([1, 5]));
-  expect(sizesOf(offered.filter((one) => kindsOf([one]).has("wipe")))).toEqual(new Set([5]));
-  expect([...kindsOf(offered)]).not.toContain("pause");
+    const fields = {
+      campaign: { nodes: [1, 5] },
+      survives: ["wipe"],
+      withoutFaults: ["pause", "kill-all"],
+    } as const;
+    const offered = drawMany(await defineStore(fields), {}, 80);
+    expect(sizesOf(offered)).toEqual(new Set([1, 5]));
+    expect(sizesOf(offered.filter((one) => kindsOf([one]).has("wipe")))).toEqual(new Set([5]));
+    expect([...kindsOf(offered)]).not.toContain("pause");
 
-  const fragile = await defineStore({ promises: { underFaults: false } });
-  expect(kindsOf(drawMany(fragile, {}, 10))).toEqual(new Set());
-  expect(kindsOf(drawMany(fragile, { expect: "linearizable" }, 10)).size).toBeGreaterThan(2);
-});
+    const fragile = await defineStore({ promises: { underFaults: false } });
+    expect(kindsOf(drawMany(fragile, {}, 10))).toEqual(new Set());
+    expect(kindsOf(drawMany(fragile, { expect: "linearizable" }, 10)).size).toBeGreaterThan(2);
+  },
+);
 
-test("a workload is not drawn if the isolation level permits what it finds", async () => {
+longTest("a workload is not drawn if the isolation level permits what it finds", async () => {
   const tests = drawMany(
     await requireDatabase("postgres"),
     { "set isolation": "read-committed", nemesis: "none" },
@@ -204,7 +215,7 @@ test("replicas that nothing repairs are not expected to converge after lost mess
   expect(listExpectedChecks("on", "partition")).toContain("converges");
 });
 
-test("only kinds of faults that were drawn may stay without an effect", () => {
+longTest("only kinds of faults that were drawn may stay without an effect", () => {
   const allows = (given: Setting): readonly boolean[] =>
     Array.from({ length: 20 }, (_, seed) => {
       const drawn = drawTest(REFERENCE_SOURCE, { simulate: "", mode: "raft", ...given }, { seed });
@@ -246,7 +257,7 @@ test("a run in which faults left no time for operations is unknown, but the data
   expect(summarizeOutcome(judged)).toMatchObject({ status: "unknown", because, stall: null });
 });
 
-test("no fault is drawn that holds a message until its tombstone is collected", () => {
+longTest("no fault is drawn that holds a message until its tombstone is collected", () => {
   const given = { simulate: "", mode: "quorum", "set versioning": "vector-clock" };
   expect([
     ...kindsOf(drawMany(REFERENCE_SOURCE, { ...given, "set tombstone-gc": "5000" }, 20)),

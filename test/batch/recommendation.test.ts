@@ -16,6 +16,7 @@ import { loadDatabase, requireDatabase } from "../../src/config/load.js";
 import type { Guarantees } from "../../src/core/guarantees.js";
 import type { TestSource } from "../../src/core/resolved-test.js";
 import type { Score } from "../../src/diagnosis/scorecard.js";
+import { longTest } from "../support/long-tests.js";
 import { linesWith } from "../support/wording.js";
 
 interface Row {
@@ -287,7 +288,7 @@ const OWN = [1, 2, 3].map((w) => ({
   stale: w === 1 ? 20 : 0,
 }));
 
-test("no setting of a database that promises nothing is called safe", async () => {
+longTest("no setting of a database that promises nothing is called safe", async () => {
   const report = sweep({ nemesis: "kill" }, OWN, await defineStore());
   expect(report.text).toMatchInlineSnapshot(
     `"Try WRITE_QUORUM=2, but no setting guarantees fresh reads and durable writes. WRITE_QUORUM=2 is the best setting in which no violation of that was seen, which does not make it safe: stale reads are not ruled out (not seen in 1,000 reads) and lost writes are not ruled out (not seen in 1,000 writes). 2 settings meet the goal equally well. This one is the fastest among those that survive the most failures."`,
@@ -408,25 +409,31 @@ test("the advice says if the settings did not get the same load", () => {
   );
 });
 
-test("every setting without a verdict is named with its reason, and equal reasons are said once", async () => {
-  const idle = { status: "unknown", problem: { because: "No effect.", isFailure: false } } as const;
-  const report = sweep({ nodes: "10", nemesis: "kill" }, [
-    { setting: { writeQuorum: "0" }, ms: 1, error: "n2 did not\nstart" },
-    { setting: { writeQuorum: "1" }, ms: 1, run: { status: "unknown" } },
-    ...[2, 3, 4, 5, 6, 7, 8].map((w) => ({ setting: { writeQuorum: `${w}` }, ms: 1, run: idle })),
-  ]);
-  expect(
-    report.recommendation.sentences.filter((text) => text.startsWith("A run")),
-  ).toMatchInlineSnapshot(`
+longTest(
+  "every setting without a verdict is named with its reason, and equal reasons are said once",
+  async () => {
+    const idle = {
+      status: "unknown",
+      problem: { because: "No effect.", isFailure: false },
+    } as const;
+    const report = sweep({ nodes: "10", nemesis: "kill" }, [
+      { setting: { writeQuorum: "0" }, ms: 1, error: "n2 did not\nstart" },
+      { setting: { writeQuorum: "1" }, ms: 1, run: { status: "unknown" } },
+      ...[2, 3, 4, 5, 6, 7, 8].map((w) => ({ setting: { writeQuorum: `${w}` }, ms: 1, run: idle })),
+    ]);
+    expect(
+      report.recommendation.sentences.filter((text) => text.startsWith("A run")),
+    ).toMatchInlineSnapshot(`
     [
       "A run neither passed nor failed with W=0: it ended with an error: n2 did not start.",
       "A run neither passed nor failed with W=1: the database promises nothing with this setting and these faults.",
       "A run neither passed nor failed with W=2, W=3, W=4, W=5, W=6, W=7 and W=8: No effect.",
     ]
   `);
-  const page = await renderSweep(report);
-  expect(page.split("<main")[1]!.match(/ended with an error: n2 did not start/g)).toHaveLength(1);
-});
+    const page = await renderSweep(report);
+    expect(page.split("<main")[1]!.match(/ended with an error: n2 did not start/g)).toHaveLength(1);
+  },
+);
 
 test("the legend of the page is a list of the words that the table has", async () => {
   const report = sweep(QUORUM, [

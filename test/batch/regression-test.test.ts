@@ -14,7 +14,7 @@ import type { ResolvedTest } from "../../src/core/resolved-test.js";
 import type { GivenOptions } from "../../src/option.js";
 import { createNumbering } from "../../src/plan/written-plan.js";
 import { freshDir } from "../cli/kvtest.js";
-import { oneIn } from "../support/long-tests.js";
+import { longTest } from "../support/long-tests.js";
 
 const dir = freshDir();
 /** Only its content says that it is a suite. */
@@ -46,7 +46,7 @@ const describeTest = (resolved: ResolvedTest) => {
   return { ...rest, last: createPlan(resolved).known.at(-1)!.name };
 };
 
-oneIn(3).each(["etcd", "postgres", "reference"])(
+longTest.each(["etcd", "postgres", "reference"])(
   "the lines give the same test of %s again, whatever a campaign has drawn",
   async (name) => {
     const source = await requireDatabase(name);

@@ -10,6 +10,7 @@ import { createPlan } from "../../src/config/choose-plan.js";
 import { runResolvedTest } from "../../src/harness/run-test.js";
 import { freshDir } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
+import { longTest } from "../support/long-tests.js";
 
 async function simulate(flags: object): Promise<RunOutcome> {
   const resolved = planReference({
@@ -72,7 +73,7 @@ test("a rerun passes only with a verdict, and if its faults had an effect", asyn
   ]);
 });
 
-test("each rerun has the next seed, also when it continues earlier reruns", async () => {
+longTest("each rerun has the next seed, also when it continues earlier reruns", async () => {
   const options = { simulate: true, nodes: 3, timeLimit: "1", rate: 100, ...LATE_FOLLOWERS };
   const resolved = planReference(options, 7);
   const violation = (await simulate(options)).violations[0]!;

@@ -5,6 +5,7 @@ import { draw } from "../../checker/base/random.js";
 import { proposeLikely, type Series } from "../../src/batch/shrink/fewer-trials.js";
 import type { RerunProgress } from "../../src/batch/shrink/reruns.js";
 import { planReference } from "../config/plan-test.js";
+import { longTest } from "../support/long-tests.js";
 import { PLANNED, play, type RerunResult } from "./play-reruns.js";
 
 const STEPS = [
@@ -93,16 +94,19 @@ test("a rare failure is looked for around its counterexample, until it has shown
   expect(new Set(tried.slice(0, 15))).toEqual(new Set(likely));
 });
 
-test("the choice of the luckiest walk does not make an unchanged store look fixed", async () => {
-  let count = 0;
-  const rerun = async (): Promise<RerunResult> =>
-    draw(1, count++, "rerun") < 0.15 ? "same" : "passed";
-  const script = { ...WALK, trials: planWalk(STEPS.slice(0, 1)), rerun };
+longTest(
+  "the choice of the luckiest walk does not make an unchanged store look fixed",
+  async () => {
+    let count = 0;
+    const rerun = async (): Promise<RerunResult> =>
+      draw(1, count++, "rerun") < 0.15 ? "same" : "passed";
+    const script = { ...WALK, trials: planWalk(STEPS.slice(0, 1)), rerun };
 
-  const statuses: string[] = [];
-  for (let i = 0; i < 300; i++) {
-    const { measured: before } = await play("", script);
-    statuses.push((await play("", { ...script, before })).status);
-  }
-  expect(statuses.filter((status) => status === "valid").length).toBeLessThanOrEqual(3);
-});
+    const statuses: string[] = [];
+    for (let i = 0; i < 300; i++) {
+      const { measured: before } = await play("", script);
+      statuses.push((await play("", { ...script, before })).status);
+    }
+    expect(statuses.filter((status) => status === "valid").length).toBeLessThanOrEqual(3);
+  },
+);

@@ -3,9 +3,10 @@
 import { expect, test } from "vitest";
 import type { Json } from "../../checker/history/event.js";
 import { findEarlyViolation, judgeHistory } from "../../checker/judge.js";
+import { longTest } from "../support/long-tests.js";
 import { call, toHistory } from "./run/complete-run.js";
 
-test("a model that is expected gets a longer search than one that is only shown", () => {
+longTest("a model that is expected gets a longer search than one that is only shown", () => {
   // With this seed, the search needs a little more than the smaller budget.
   let state = 45;
   const draw = (count: number): number => (state = (state * 16_807) % 2_147_483_647) % count;

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { readPart } from "../../src/batch/campaign/campaign-part.js";
 import type { CampaignReport } from "../../src/batch/campaign/campaign-report.js";
+import { longTest } from "../support/long-tests.js";
 import { freshDir, kvtest, kvtestHere } from "./kvtest.js";
 
 let dir: string;
@@ -31,25 +32,28 @@ const merge = async (...args: readonly string[]) => {
   return { exitCode, report: JSON.parse(stdout) as CampaignReport };
 };
 
-test("a planted bug is found without further options, and --fail-fast stops there", async () => {
-  const options = [
-    "--simulate",
-    "--set",
-    "bug=abd-majority-off-by-one",
-    "--jobs",
-    "1",
-    "--runs",
-    "500",
-  ];
-  const { exitCode, stdout } = await campaign(...options, "--fail-fast", "--json");
-  const { tests, problems } = JSON.parse(stdout) as CampaignReport;
-  expect([exitCode, problems]).toEqual([1, []]);
-  expect(tests).toMatchObject([{ invalid: 1 }]);
-  expect(tests[0]?.violations[0]).toMatchObject({ repeated: null });
-  expect(tests[0]?.violations[0]?.foundAfterMs).toBeGreaterThan(0);
-});
+longTest(
+  "a planted bug is found without further options, and --fail-fast stops there",
+  async () => {
+    const options = [
+      "--simulate",
+      "--set",
+      "bug=abd-majority-off-by-one",
+      "--jobs",
+      "1",
+      "--runs",
+      "500",
+    ];
+    const { exitCode, stdout } = await campaign(...options, "--fail-fast", "--json");
+    const { tests, problems } = JSON.parse(stdout) as CampaignReport;
+    expect([exitCode, problems]).toEqual([1, []]);
+    expect(tests).toMatchObject([{ invalid: 1 }]);
+    expect(tests[0]?.violations[0]).toMatchObject({ repeated: null });
+    expect(tests[0]?.violations[0]?.foundAfterMs).toBeGreaterThan(0);
+  },
+);
 
-test("duplicate parts and parts of different campaigns are reported when merged", async () => {
+longTest("duplicate parts and parts of different campaigns are reported when merged", async () => {
   const raft = [...TESTS, "--mode", "raft", "--runs", "2"];
   for (const out of ["a", "b"]) {
     expect((await campaign("--shard", "1/2", "--out", out, ...raft)).exitCode).toBe(0);
@@ -74,40 +78,48 @@ test("duplicate parts and parts of different campaigns are reported when merged"
   );
 });
 
-test("a campaign passes only if its file is complete and intact, and its suite is unchanged", async () => {
-  const suite = join(dir, "kvtest.config.yaml");
-  writeFileSync(
-    suite,
-    "tests: [{ name: calm, run: { simulate: true, nodes: 3, time-limit: 1 } }]\n",
-  );
-  const start = (runs: string) => campaign("--runs", runs, "--jobs", "1", "--out", "results");
-  expect((await start("3")).exitCode).toBe(0);
-  const file = join(dir, "results/results-1-of-1.jsonl");
-  const whole = readFileSync(file, "utf8");
-  const lines = whole.split(/(?<=\n)/);
-  const judge = async (text: string): Promise<string> => {
-    writeFileSync(file, text);
-    const { exitCode, report } = await merge("results");
-    return `${exitCode} ${report.problems.join("; ")}`;
-  };
-  expect(await judge(lines.slice(0, -1).join(""))).toMatch(
-    /^2 .*stopped after 3 runs, before the end of its budget$/,
-  );
-  expect(await judge(`${whole}{"kind":"beg`)).toMatch(/^2 .*before the end of its budget$/);
-  expect(await judge(lines.toSpliced(2, 1).join(""))).toMatch(/^2 .*line 3 is damaged/);
-  expect(await judge(whole.replace('"tookMs"', '"tookMz"'))).toMatch(/^2 .*line 3 is damaged/);
-  expect(await judge(whole.replace('"valid":1', '"valid":2'))).toMatch(/^2 .*line 3 is damaged/);
-  expect((await start("4")).stderr).toContain("line 3 is damaged");
-  expect(await judge(whole)).toBe("0 ");
+longTest(
+  "a campaign passes only if its file is complete and intact, and its suite is unchanged",
+  async () => {
+    const suite = join(dir, "kvtest.config.yaml");
+    writeFileSync(
+      suite,
+      "tests: [{ name: calm, run: { simulate: true, nodes: 3, time-limit: 1 } }]\n",
+    );
+    const start = (runs: string) => campaign("--runs", runs, "--jobs", "1", "--out", "results");
+    expect((await start("3")).exitCode).toBe(0);
+    const file = join(dir, "results/results-1-of-1.jsonl");
+    const whole = readFileSync(file, "utf8");
+    const lines = whole.split(/(?<=\n)/);
+    const judge = async (text: string): Promise<string> => {
+      writeFileSync(file, text);
+      const { exitCode, report } = await merge("results");
+      return `${exitCode} ${report.problems.join("; ")}`;
+    };
+    expect(await judge(lines.slice(0, -1).join(""))).toMatch(
+      /^2 .*stopped after 3 runs, before the end of its budget$/,
+    );
+    expect(await judge(`${whole}{"kind":"beg`)).toMatch(/^2 .*before the end of its budget$/);
+    expect(await judge(lines.toSpliced(2, 1).join(""))).toMatch(/^2 .*line 3 is damaged/);
+    expect(await judge(whole.replace('"tookMs"', '"tookMz"'))).toMatch(/^2 .*line 3 is damaged/);
+    expect(await judge(whole.replace('"valid":1', '"valid":2'))).toMatch(/^2 .*line 3 is damaged/);
+    expect((await start("4")).stderr).toContain("line 3 is damaged");
+    expect(await judge(whole)).toBe("0 ");
 
-  writeFileSync(suite, readFileSync(suite, "utf8").replace("nodes: 3", "nodes: 3, read-from: any"));
-  expect(await judge(whole)).toBe("2 the results are out of date: kvtest.config.yaml has changed");
-  const again = await start("3");
-  expect([again.exitCode, again.stderr]).toEqual([
-    254,
-    expect.stringContaining("kvtest.config.yaml has changed"),
-  ]);
-});
+    writeFileSync(
+      suite,
+      readFileSync(suite, "utf8").replace("nodes: 3", "nodes: 3, read-from: any"),
+    );
+    expect(await judge(whole)).toBe(
+      "2 the results are out of date: kvtest.config.yaml has changed",
+    );
+    const again = await start("3");
+    expect([again.exitCode, again.stderr]).toEqual([
+      254,
+      expect.stringContaining("kvtest.config.yaml has changed"),
+    ]);
+  },
+);
 
 test("the part number comes from the flag or from the environment of a scheduler, and is never guessed", () => {
   const read = (flag: string | undefined, env: { readonly [name: string]: string }) => {

@@ -4,7 +4,7 @@ import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { oneIn } from "../support/long-tests.js";
+import { longTest } from "../support/long-tests.js";
 import { kvtest } from "./kvtest.js";
 
 const model = (body: string): string => `import { defineModel, INCONSISTENT } from "kvtest/checker";
@@ -36,7 +36,7 @@ test("a model from a file decides", async () => {
   });
 });
 
-test("a violation is explained with the state of the model", async () => {
+longTest("a violation is explained with the state of the model", async () => {
   const { exitCode, stdout } = await check(UNIQUE, [1, 1]);
   expect(exitCode).toBe(1);
   expect(stdout).toContain("the state is [1]");
@@ -48,7 +48,7 @@ test("a violation is explained with the state of the model", async () => {
   `);
 });
 
-oneIn(4).each([
+longTest.each([
   [model("return used.add(op.result);"), "changed a state"],
   [model("throw new Error('oops');"), "the model ids failed in step at generate (#0): oops"],
   ["export const other = 1;", "export default defineModel"],

@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { expect, test } from "vitest";
 import type { RunVerdict } from "../../checker/judge.js";
+import { longTest } from "../support/long-tests.js";
 import { lastLine, linesWith } from "../support/wording.js";
 import { type CommandResult, freshDir, kvtest, kvtestHere, repoRoot } from "./kvtest.js";
 
@@ -25,26 +26,29 @@ async function refused(...flags: string[]): Promise<unknown> {
   return [exitCode, stderr.includes("    at "), stderr];
 }
 
-test("--expect accepts every name of a model, and only that model decides the verdict", async () => {
-  const results = await Promise.all(
-    ["monotonic-reads", "MR", "pram", "sequential,monotonic-reads"].map(async (models) => {
-      const { exitCode, stdout } = await kvtestHere([
-        "check",
-        copyHistory(),
-        "--expect",
-        models,
-        "--json",
-      ]);
-      return [models, exitCode, (JSON.parse(stdout) as RunVerdict).expectedChecks];
-    }),
-  );
-  expect(results).toEqual([
-    ["monotonic-reads", 0, ["consistency", "tested"]],
-    ["MR", 0, ["consistency", "tested"]],
-    ["pram", 1, ["consistency", "tested"]],
-    ["sequential,monotonic-reads", 1, ["consistency", "tested"]],
-  ]);
-});
+longTest(
+  "--expect accepts every name of a model, and only that model decides the verdict",
+  async () => {
+    const results = await Promise.all(
+      ["monotonic-reads", "MR", "pram", "sequential,monotonic-reads"].map(async (models) => {
+        const { exitCode, stdout } = await kvtestHere([
+          "check",
+          copyHistory(),
+          "--expect",
+          models,
+          "--json",
+        ]);
+        return [models, exitCode, (JSON.parse(stdout) as RunVerdict).expectedChecks];
+      }),
+    );
+    expect(results).toEqual([
+      ["monotonic-reads", 0, ["consistency", "tested"]],
+      ["MR", 0, ["consistency", "tested"]],
+      ["pram", 1, ["consistency", "tested"]],
+      ["sequential,monotonic-reads", 1, ["consistency", "tested"]],
+    ]);
+  },
+);
 
 test("a run that does not record its end does not pass", async () => {
   const { exitCode, stdout } = await kvtestHere(["check", stale, "--expect", "monotonic-reads"]);
@@ -254,20 +258,23 @@ test("a stale register read violates strict serializability, but not serializabi
   }
 });
 
-test("the workload is detected from the operations, and printed with other assumptions", async () => {
-  const lines = ["invoke", "ok"].map((type) => ({
-    process: "auditor",
-    type,
-    value: [["r", "x", type === "ok" ? [1] : null]],
-  }));
-  for (const { exitCode, stdout } of await checkAllInputs(lines)) {
-    expect(exitCode).toBe(1);
-    expect(linesWith(stdout, "--workload")).toMatchInlineSnapshot(
-      `"Read as JSON: 1 transaction by 1 client, judged as list-append (override with --workload or --model)"`,
-    );
-    expect(stdout).toContain('"auditor" is client 0');
-  }
-});
+longTest(
+  "the workload is detected from the operations, and printed with other assumptions",
+  async () => {
+    const lines = ["invoke", "ok"].map((type) => ({
+      process: "auditor",
+      type,
+      value: [["r", "x", type === "ok" ? [1] : null]],
+    }));
+    for (const { exitCode, stdout } of await checkAllInputs(lines)) {
+      expect(exitCode).toBe(1);
+      expect(linesWith(stdout, "--workload")).toMatchInlineSnapshot(
+        `"Read as JSON: 1 transaction by 1 client, judged as list-append (override with --workload or --model)"`,
+      );
+      expect(stdout).toContain('"auditor" is client 0');
+    }
+  },
+);
 
 test("flags for transactions are rejected for a history without transactions", async () => {
   const { exitCode, stderr } = await kvtestHere([
@@ -334,23 +341,26 @@ test("all invalid options are reported together", async () => {
   ]);
 });
 
-test("a file, which is read in columns, and standard input, which is not, have the same verdict", async () => {
-  const path = join(stale, "history.jsonl");
-  const history = readFileSync(path, "utf8");
-  const begin = history.split("\n").slice(0, 40).join("\n");
-  const prefix = join(freshDir(), "prefix.jsonl");
-  writeFileSync(prefix, begin);
-  for (const [file, text, exit] of [
-    [path, history, 1],
-    [prefix, begin, 0],
-  ] as const) {
-    const flags = ["--json"];
-    const answers = await Promise.all([
-      kvtestHere(["check", file, ...flags]),
-      kvtest(["check", "-", ...flags], repoRoot, text),
-    ]);
-    expect(answers.map(({ exitCode }) => exitCode)).toEqual([exit, exit]);
-    const [fromFile, fromPipe] = answers.map(({ stdout }) => stdout.replace(/"steps":\d+/, ""));
-    expect(fromFile).toEqual(fromPipe);
-  }
-});
+longTest(
+  "a file, which is read in columns, and standard input, which is not, have the same verdict",
+  async () => {
+    const path = join(stale, "history.jsonl");
+    const history = readFileSync(path, "utf8");
+    const begin = history.split("\n").slice(0, 40).join("\n");
+    const prefix = join(freshDir(), "prefix.jsonl");
+    writeFileSync(prefix, begin);
+    for (const [file, text, exit] of [
+      [path, history, 1],
+      [prefix, begin, 0],
+    ] as const) {
+      const flags = ["--json"];
+      const answers = await Promise.all([
+        kvtestHere(["check", file, ...flags]),
+        kvtest(["check", "-", ...flags], repoRoot, text),
+      ]);
+      expect(answers.map(({ exitCode }) => exitCode)).toEqual([exit, exit]);
+      const [fromFile, fromPipe] = answers.map(({ stdout }) => stdout.replace(/"steps":\d+/, ""));
+      expect(fromFile).toEqual(fromPipe);
+    }
+  },
+);

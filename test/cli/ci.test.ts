@@ -2,6 +2,7 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
 import { listFaults, type Trial } from "../../src/core/trial.js";
+import { longTest } from "../support/long-tests.js";
 import { hideFolders, linesWith, shortenLists } from "../support/wording.js";
 import { freshDir, kvtestHere } from "./kvtest.js";
 import { project } from "./suite-project.js";
@@ -27,15 +28,18 @@ tests:
     stoppedEarly = (await kvtestHere(args, dir)).stdout;
   });
 
-  test("can require consistency models, and stops after the first failure with --fail-fast", async () => {
-    expect(await lastLine()).toBe("2 passed, 1 failed (seed 1)");
-    expect(stoppedEarly.trim().split("\n").at(-1)).toBe("1 passed, 1 failed, 1 skipped (seed 1)");
-    expect(readFileSync(join(dir, "j.xml"), "utf8")).toMatch(
-      /tests="3" failures="1" errors="0" skipped="1"[^]*load: .* 0 failed, 0 unknown[^]*"leader"><skipped/,
-    );
-  });
+  longTest(
+    "can require consistency models, and stops after the first failure with --fail-fast",
+    async () => {
+      expect(await lastLine()).toBe("2 passed, 1 failed (seed 1)");
+      expect(stoppedEarly.trim().split("\n").at(-1)).toBe("1 passed, 1 failed, 1 skipped (seed 1)");
+      expect(readFileSync(join(dir, "j.xml"), "utf8")).toMatch(
+        /tests="3" failures="1" errors="0" skipped="1"[^]*load: .* 0 failed, 0 unknown[^]*"leader"><skipped/,
+      );
+    },
+  );
 
-  test("prints the scorecard and the load of a test that passes", async () => {
+  longTest("prints the scorecard and the load of a test that passes", async () => {
     const run = async (...args: readonly string[]): Promise<string> =>
       (await kvtestHere(["ci", "--quiet", "--seed", "1", "--only", "leader", ...args], dir)).stdout;
     const brief = await run();
@@ -66,7 +70,7 @@ tests:
     }
   });
 
-  test("can be spread over machines and repeated", async () => {
+  longTest("can be spread over machines and repeated", async () => {
     expect(await lastLine("--shard", "3/3", "--runs", "2")).toBe("2 passed (seed 1)");
     const wrong = await kvtestHere(["ci", "--shard", "4/3"], dir);
     expect(wrong.exitCode).toBe(254);
@@ -76,7 +80,7 @@ tests:
   });
 });
 
-test("the terminal, JUnit and the list of runs say the same of a defect", async () => {
+longTest("the terminal, JUnit and the list of runs say the same of a defect", async () => {
   const dir = project(`
 tests:
   - { name: followers, expect: linearizable, run: { simulate: true, nodes: 3, trials: [no fault, leader paused], rate: 100, read-from: any, write-quorum: 0, replication-delay: 50..100 } }
@@ -94,7 +98,7 @@ tests:
   expect(stderr).toMatch(/ s {2}violation: .*lient \d+ read .* The run goes on/);
 });
 
-test("a test passes if it fails as expected, also in the JSON report", async () => {
+longTest("a test passes if it fails as expected, also in the JSON report", async () => {
   const dir = project(`
 run: { simulate: true, nodes: 3, time-limit: 2s, rate: 150, workload: unique-register, read-from: any, write-quorum: 0, replication-delay: 50..100 }
 tests:
@@ -110,18 +114,21 @@ tests:
   expect(report.results[0]?.attempts[0]?.seed).toBe(5);
 });
 
-test("parts divide the scripts of a test among them, and each has walks, whatever their seeds are", async () => {
-  const dir = project("run: { mode: raft, nodes: 3 }");
-  const list = async (...args: readonly string[]): Promise<readonly string[]> =>
-    (await kvtestHere(["ci", "--list", ...args], dir)).stdout.split("\n").slice(1);
-  const parts = [
-    await list("--shard", "1/3"),
-    await list("--shard", "2/3"),
-    await list("--shard", "3/3"),
-  ];
-  expect(parts.flat().toSorted()).toEqual([...(await list()), "  walk", "  walk"].toSorted());
-  for (const trials of parts) expect(trials.length).toBeGreaterThan(3);
-});
+longTest(
+  "parts divide the scripts of a test among them, and each has walks, whatever their seeds are",
+  async () => {
+    const dir = project("run: { mode: raft, nodes: 3 }");
+    const list = async (...args: readonly string[]): Promise<readonly string[]> =>
+      (await kvtestHere(["ci", "--list", ...args], dir)).stdout.split("\n").slice(1);
+    const parts = [
+      await list("--shard", "1/3"),
+      await list("--shard", "2/3"),
+      await list("--shard", "3/3"),
+    ];
+    expect(parts.flat().toSorted()).toEqual([...(await list()), "  walk", "  walk"].toSorted());
+    for (const trials of parts) expect(trials.length).toBeGreaterThan(3);
+  },
+);
 
 test("a mistake in the suite is written to JUnit too", async () => {
   const dir = project("tests: [{ name: wrong, run: { nodes: three } }]");
@@ -129,7 +136,7 @@ test("a mistake in the suite is written to JUnit too", async () => {
   expect(readFileSync(join(dir, "junit.xml"), "utf8")).toMatch(/errors="1"[^]*three/);
 });
 
-test("a suite can read faults from a file and set their parameters", async () => {
+longTest("a suite can read faults from a file and set their parameters", async () => {
   const dir = project(`
 run: { simulate: true, nodes: 2, time-limit: 2s, rate: 100, allow-untested: true }
 tests:
@@ -177,8 +184,10 @@ tests:
   expect(existsSync(join(dir, "runs"))).toBe(false);
 });
 
-test("a latency limit without operations to measure is unknown, and the suite can retry or accept it", async () => {
-  const dir = project(`
+longTest(
+  "a latency limit without operations to measure is unknown, and the suite can retry or accept it",
+  async () => {
+    const dir = project(`
 run: { simulate: true, nodes: 2, time-limit: 0.5s, nemesis: none, rate: 0.01 }
 retries: 1
 tests:
@@ -186,19 +195,20 @@ tests:
   - { name: retried, expect: p99 < 5s during partition, unknown: retry }
   - { name: passes, expect: p99 < 5s during partition, unknown: pass }
 `);
-  const { exitCode, stdout } = await kvtestHere(["ci", "--json"], dir);
-  const { results } = JSON.parse(stdout) as {
-    results: { outcome: string; attempts: { seed: number }[] }[];
-  };
-  expect(results.map(({ outcome, attempts }) => [outcome, attempts.length])).toEqual([
-    ["unknown", 1],
-    ["unknown", 2],
-    ["pass", 1],
-  ]);
-  const [first, second] = results[1]?.attempts ?? [];
-  expect(second?.seed).toBe((first?.seed ?? 0) + 1);
-  expect(exitCode).toBe(2);
-});
+    const { exitCode, stdout } = await kvtestHere(["ci", "--json"], dir);
+    const { results } = JSON.parse(stdout) as {
+      results: { outcome: string; attempts: { seed: number }[] }[];
+    };
+    expect(results.map(({ outcome, attempts }) => [outcome, attempts.length])).toEqual([
+      ["unknown", 1],
+      ["unknown", 2],
+      ["pass", 1],
+    ]);
+    const [first, second] = results[1]?.attempts ?? [];
+    expect(second?.seed).toBe((first?.seed ?? 0) + 1);
+    expect(exitCode).toBe(2);
+  },
+);
 
 test("missing and invalid suites exit with 254", async () => {
   const empty = await kvtestHere(["ci"], freshDir());
@@ -235,29 +245,35 @@ database:
   expect(stdout, stderr).toContain("leader lost after a quiet time");
 });
 
-test("a failure begins with its counterexample, and lists only the trials that failed", async () => {
-  const dir = project(`
+longTest(
+  "a failure begins with its counterexample, and lists only the trials that failed",
+  async () => {
+    const dir = project(`
 run: { simulate: true, nodes: 3, rate: 100, workload: unique-register, read-from: any, write-quorum: 1 }
 tests: [{ name: followers, run: { trials: [isolated, all nodes killed] }, expect: fresh }]
 `);
-  const { exitCode, stdout } = await kvtestHere(["ci", "--quiet", "--seed", "1"], dir);
-  expect(exitCode).toBe(1);
-  expect(stdout).toMatch(/1\. Reads returned old values[^]*\n +trial +[^]*follower isolated/);
+    const { exitCode, stdout } = await kvtestHere(["ci", "--quiet", "--seed", "1"], dir);
+    expect(exitCode).toBe(1);
+    expect(stdout).toMatch(/1\. Reads returned old values[^]*\n +trial +[^]*follower isolated/);
 
-  // A follower may lag in any trial, so chance decides which of the other two fails as well.
-  const staleReads = [
-    ...stdout.matchAll(/^ +(?:.* isolated \(n\d\)|all nodes killed) {2,}(\S+)/gm),
-  ];
-  expect(staleReads.map(([, count]) => Number(count) > 0)).toBeOneOf([[true], [true, true]]);
-});
+    // A follower may lag in any trial, so chance decides which of the other two fails as well.
+    const staleReads = [
+      ...stdout.matchAll(/^ +(?:.* isolated \(n\d\)|all nodes killed) {2,}(\S+)/gm),
+    ];
+    expect(staleReads.map(([, count]) => Number(count) > 0)).toBeOneOf([[true], [true, true]]);
+  },
+);
 
-test("a test with several runs ends at its first failure, and the next test has all its runs", async () => {
-  const dir = project(`
+longTest(
+  "a test with several runs ends at its first failure, and the next test has all its runs",
+  async () => {
+    const dir = project(`
 run: { simulate: true, time-limit: 1s, nodes: 3 }
 tests:
   - { name: followers, runs: 3, run: { read-from: any, write-quorum: 0, replication-delay: 50..100 }, expect: fresh }
   - { name: leader, runs: 2 }
 `);
-  const { stdout } = await kvtestHere(["ci", "--json", "--seed", "1"], dir);
-  expect(JSON.parse(stdout)).toMatchObject({ failed: 1, passed: 2, skipped: 0 });
-});
+    const { stdout } = await kvtestHere(["ci", "--json", "--seed", "1"], dir);
+    expect(JSON.parse(stdout)).toMatchObject({ failed: 1, passed: 2, skipped: 0 });
+  },
+);

@@ -9,6 +9,7 @@ import { createServer } from "node:net";
 import { dirname, join } from "node:path";
 import { execa } from "execa";
 import { expect, test } from "vitest";
+import { longTest } from "../support/long-tests.js";
 import { freshDir, program } from "./kvtest.js";
 
 const FILES = {
@@ -55,38 +56,41 @@ async function runOnMac(...flags: readonly string[]) {
   return { exitCode, stderr, args };
 }
 
-test("the container has no network, no capability, and only the folders that the test needs", async () => {
-  const { exitCode, stderr, args } = await runOnMac("--container", "--out", "../results");
-  const image = args.findIndex((word) => word.startsWith("localhost/kvtest"));
-  const options = args.slice(1, image).filter((word) => !/^--(env|name)=/.test(word));
+longTest(
+  "the container has no network, no capability, and only the folders that the test needs",
+  async () => {
+    const { exitCode, stderr, args } = await runOnMac("--container", "--out", "../results");
+    const image = args.findIndex((word) => word.startsWith("localhost/kvtest"));
+    const options = args.slice(1, image).filter((word) => !/^--(env|name)=/.test(word));
 
-  // This is no snapshot, because `vitest -u` must not be able to grant the container more.
-  expect(options.toSorted(), stderr).toEqual([
-    "--cap-drop=ALL",
-    "--interactive",
-    "--network=none",
-    "--pids-limit=-1",
-    "--rm",
-    "--security-opt=apparmor=unconfined",
-    "--security-opt=label=disable",
-    "--security-opt=no-new-privileges",
-    "--security-opt=seccomp=unconfined",
-    "--security-opt=systempaths=unconfined",
-    "--user=501:20",
-    "--volume=~/.cache/kvtest/tmp:~/.cache/kvtest/tmp:rw",
-    "--volume=~/results:~/results:rw",
-    "--volume=~/settings:~/settings:ro",
-    "--volume=~/store:~/store:ro",
-    "--volume=~/work:~/work:rw",
-    "--workdir=~/work",
-  ]);
+    // This is no snapshot, because `vitest -u` must not be able to grant the container more.
+    expect(options.toSorted(), stderr).toEqual([
+      "--cap-drop=ALL",
+      "--interactive",
+      "--network=none",
+      "--pids-limit=-1",
+      "--rm",
+      "--security-opt=apparmor=unconfined",
+      "--security-opt=label=disable",
+      "--security-opt=no-new-privileges",
+      "--security-opt=seccomp=unconfined",
+      "--security-opt=systempaths=unconfined",
+      "--user=501:20",
+      "--volume=~/.cache/kvtest/tmp:~/.cache/kvtest/tmp:rw",
+      "--volume=~/results:~/results:rw",
+      "--volume=~/settings:~/settings:ro",
+      "--volume=~/store:~/store:ro",
+      "--volume=~/work:~/work:rw",
+      "--workdir=~/work",
+    ]);
 
-  // Every user of the machine can read the arguments of a process.
-  expect(args).toContain("--env=PASSWORD");
-  expect(args.join(" ")).not.toContain("swordfish");
-  // The engine has exited with 0 without a verdict, which must not count as a pass.
-  expect(exitCode).toBe(254);
-});
+    // Every user of the machine can read the arguments of a process.
+    expect(args).toContain("--env=PASSWORD");
+    expect(args.join(" ")).not.toContain("swordfish");
+    // The engine has exited with 0 without a verdict, which must not count as a pass.
+    expect(exitCode).toBe(254);
+  },
+);
 
 test("no container starts without consent", async () => {
   expect(await runOnMac()).toEqual({

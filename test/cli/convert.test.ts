@@ -1,6 +1,7 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { longTest } from "../support/long-tests.js";
 import { hideFolders, linesWith } from "../support/wording.js";
 import { dropProgress, freshDir, kvtest, kvtestHere, repoRoot } from "./kvtest.js";
 
@@ -20,21 +21,24 @@ test("a run is converted to EDN with the same verdict", async () => {
   expect((await kvtestHere(["check", file])).exitCode).toBe(1);
 });
 
-test("events on standard input are converted to JSON lines on standard output, or to EDN", async () => {
-  const { exitCode, stdout, stderr } = await kvtest(["convert", "-", "-"], repoRoot, lines);
-  expect(JSON.parse(stdout.split("\n")[1]!)).toMatchObject({ index: 1, type: "ok", value: 1 });
+longTest(
+  "events on standard input are converted to JSON lines on standard output, or to EDN",
+  async () => {
+    const { exitCode, stdout, stderr } = await kvtest(["convert", "-", "-"], repoRoot, lines);
+    expect(JSON.parse(stdout.split("\n")[1]!)).toMatchObject({ index: 1, type: "ok", value: 1 });
 
-  const file = join(freshDir(), "history.edn");
-  await kvtest(["convert", "-", file], repoRoot, lines);
-  expect(readFileSync(file, "utf8").trimEnd().split("\n")).toEqual([
-    '{:index 0, :time 0, :process 0, :type :invoke, :f :write, :value 1, :key "x"}',
-    '{:index 1, :time 0, :process 0, :type :ok, :f :write, :value 1, :key "x"}',
-  ]);
-  expect(exitCode).toBe(0);
-  expect(dropProgress(stderr)).toMatchInlineSnapshot(
-    `"1 operation by 1 client on 1 key, read as JSON"`,
-  );
-});
+    const file = join(freshDir(), "history.edn");
+    await kvtest(["convert", "-", file], repoRoot, lines);
+    expect(readFileSync(file, "utf8").trimEnd().split("\n")).toEqual([
+      '{:index 0, :time 0, :process 0, :type :invoke, :f :write, :value 1, :key "x"}',
+      '{:index 1, :time 0, :process 0, :type :ok, :f :write, :value 1, :key "x"}',
+    ]);
+    expect(exitCode).toBe(0);
+    expect(dropProgress(stderr)).toMatchInlineSnapshot(
+      `"1 operation by 1 client on 1 key, read as JSON"`,
+    );
+  },
+);
 
 test("all problems are reported, and no file is written", async () => {
   const dir = freshDir();

@@ -4,7 +4,7 @@ import { afterEach, beforeEach, expect, test } from "vitest";
 import { loadSuite } from "../../src/config/suite.js";
 import type { RunConfig } from "../../src/core/test-spec.js";
 import { planReference } from "../config/plan-test.js";
-import { oneIn } from "../support/long-tests.js";
+import { longTest } from "../support/long-tests.js";
 import { hideFolders, lastLine, linesWith, shortenLists } from "../support/wording.js";
 import { freshDir, kvtestHere } from "./kvtest.js";
 
@@ -33,20 +33,23 @@ test("a repeated list is joined", async () => {
   );
 });
 
-test("leader-follower is the leader mode, and the folder of a run is named after its mode", async () => {
-  const run = async (mode: string) => {
-    await here(`run ${SHORT} --mode ${mode} --seed 1`);
-    return [(JSON.parse(readLatest("config.json")) as RunConfig).id, readLatest("history.jsonl")];
-  };
-  const [, history] = await run("leader");
-  expect(await run("leader-follower")).toEqual([expect.stringContaining("-leader-"), history]);
-  expect((await run("quorum"))[0]).toMatch(/Z-register-reference-quorum-no-faults-s1$/);
+longTest(
+  "leader-follower is the leader mode, and the folder of a run is named after its mode",
+  async () => {
+    const run = async (mode: string) => {
+      await here(`run ${SHORT} --mode ${mode} --seed 1`);
+      return [(JSON.parse(readLatest("config.json")) as RunConfig).id, readLatest("history.jsonl")];
+    };
+    const [, history] = await run("leader");
+    expect(await run("leader-follower")).toEqual([expect.stringContaining("-leader-"), history]);
+    expect((await run("quorum"))[0]).toMatch(/Z-register-reference-quorum-no-faults-s1$/);
 
-  for (const words of ["sweep --list", "sweep --write-quorum 1..5 --list", "run --help"]) {
-    const { stdout } = await here(`${words} --mode leader`);
-    expect((await here(`${words} --mode leader-follower`)).stdout).toBe(stdout);
-  }
-});
+    for (const words of ["sweep --list", "sweep --write-quorum 1..5 --list", "run --help"]) {
+      const { stdout } = await here(`${words} --mode leader`);
+      expect((await here(`${words} --mode leader-follower`)).stdout).toBe(stdout);
+    }
+  },
+);
 
 test.each([
   "run --nodes 3 --nodes 5",
@@ -94,7 +97,7 @@ test("the database of a suite keeps its settings, and several databases are not 
   );
 });
 
-test("run takes the options of a suite, and names those that it ignores", async () => {
+longTest("run takes the options of a suite, and names those that it ignores", async () => {
   const load = "simulate: true, mode: abd, nodes: 3, rate: 20, time-limit: 0.5, concurrency: 7";
   writeSuite(`run: { ${load}, nemesis: delay, set: [delay.latency=1..2, workload.keys=2] }`);
   const ignored = "ignores run.nemesis and run.set.delay.latency in kvtest.config.yaml";
@@ -131,7 +134,7 @@ test("the tests of a suite expect what its options do, unless they say otherwise
   await expect(loadSuite(dir, 1)).rejects.toThrow("tests[0].run.expect: is set twice");
 });
 
-test("a failure in ci prints the command that repeats its last attempt", async () => {
+longTest("a failure in ci prints the command that repeats its last attempt", async () => {
   const run = `simulate: true, nodes: 3, time-limit: 2, rate: 50, faults: "at 0.5s pause one for 0.5s"`;
   writeSuite(`retries: 3\ntests: [{ name: a, run: { ${run} }, expect: [throughput > 9000/s] }]`);
   const failed = await here("ci --quiet --seed 5");
@@ -145,7 +148,7 @@ test("a failure in ci prints the command that repeats its last attempt", async (
   );
 });
 
-oneIn(4).each([
+longTest.each([
   ["--read-from any --write-quorum 0 --replication-delay 200,300", 1],
   ["--write-quorum 0,1", 0],
   ["--read-from leader,any --write-quorum 0 --replication-delay 200", 0],
@@ -156,7 +159,7 @@ oneIn(4).each([
   expect((await here(`sweep ${SHORT} ${once} ${flags}`)).exitCode).toEqual(exitCode);
 });
 
-test("a suite and the command line expect the same things", async () => {
+longTest("a suite and the command line expect the same things", async () => {
   const run =
     "simulate: true, nodes: 3, time-limit: 1, rate: 200, workload: list-append, set: isolation=read-committed";
   writeSuite(

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { execa } from "execa";
 import { beforeAll, expect, test } from "vitest";
 import { listOwnFiles } from "../../nemesis/host/files.js";
+import { longTest } from "../support/long-tests.js";
 import { freshDir, kvtest, kvtestHere, program } from "./kvtest.js";
 
 /** A stale read, so that the refusal has to win over exit code 1. */
@@ -97,7 +98,7 @@ test.each([
   await expectRefusal(dir, () => kvtestHere(line.split(" "), dir));
 });
 
-test.each([
+longTest.each([
   ["map.mjs", "map.mjs"],
   ["map.mjs", "imported.mjs"],
   ["map.ts", "typed.ts"],

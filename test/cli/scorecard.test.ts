@@ -10,7 +10,7 @@ import { formatTaskCommand } from "../../src/batch/sweep/sweep-plan.js";
 import { joinScorecards, type Scorecard } from "../../src/diagnosis/scorecard.js";
 import { readPageSummary } from "../../src/report/page-summary.js";
 import { recountScores } from "../report/recount-figures.js";
-import { oneIn } from "../support/long-tests.js";
+import { longTest } from "../support/long-tests.js";
 import { expectStatus } from "../support/wording.js";
 import { freshDir, kvtestHere } from "./kvtest.js";
 
@@ -81,7 +81,7 @@ async function compareOutputs(command: string): Promise<Scorecard> {
   return scorecard;
 }
 
-oneIn(6).each([
+longTest.each([
   [TWO_QUORUMS, ["linearizable", "stale reads"]],
   ["--mode quorum --read-quorum 1..3 --write-quorum 1..3", ["linearizable", "stale reads"]],
   ["--mode sequencer --set reads=eventual --read-quorum 1..3 --write-quorum 1..3", ["stale reads"]],
@@ -143,16 +143,20 @@ test("what is expected changes the verdict of a history, and no answer about it"
   expect(failure).toMatch(/stale reads +none/);
 });
 
-test("stale reads leave no doubt about lost writes, whether or not durability is expected", async () => {
-  const weak = `run ${SHORT} --write-quorum 0 --read-from any --expect`;
-  const pass = await kvtest(`${weak} durable`);
-  const failure = await kvtest(`${weak} linearizable`);
+longTest(
+  "stale reads leave no doubt about lost writes, whether or not durability is expected",
+  async () => {
+    const weak = `run ${SHORT} --write-quorum 0 --read-from any --expect`;
+    const pass = await kvtest(`${weak} durable`);
+    const failure = await kvtest(`${weak} linearizable`);
 
-  for (const output of [pass, failure]) expect(output).toMatch(/lost writes +none +of \d+ writes/);
-  expect(pass).toMatch(/^VALID [^]*\n {2}seen in +\w/);
-});
+    for (const output of [pass, failure])
+      expect(output).toMatch(/lost writes +none +of \d+ writes/);
+    expect(pass).toMatch(/^VALID [^]*\n {2}seen in +\w/);
+  },
+);
 
-test("the stale reads of the trials add up to those of the scorecard", async () => {
+longTest("the stale reads of the trials add up to those of the scorecard", async () => {
   const weak = "--mode quorum --read-quorum 1 --write-quorum 1 --expect fresh";
   const output = await kvtest(`run ${SHORT} ${weak}`.replace("--time-limit 2", "--time-limit 8"));
   const [scorecard = "", table = ""] = output.split("\n\n");
@@ -163,9 +167,12 @@ test("the stale reads of the trials add up to those of the scorecard", async () 
   expect(scorecard).toMatch(new RegExp(`stale reads +${formatNumber(total)} `));
 });
 
-test("the page of a sweep says why a setting that is not linearizable has valid runs", async () => {
-  const [page] = /runs\/\S+\.html/.exec(await sweep(TWO_QUORUMS))!;
-  expect(stripTags(read(page)).replaceAll("&quot;", '"')).toMatch(
-    /"linearizable" failed with [^.]*W=3[^.]* too, where a run only has to keep a weaker promise/,
-  );
-});
+longTest(
+  "the page of a sweep says why a setting that is not linearizable has valid runs",
+  async () => {
+    const [page] = /runs\/\S+\.html/.exec(await sweep(TWO_QUORUMS))!;
+    expect(stripTags(read(page)).replaceAll("&quot;", '"')).toMatch(
+      /"linearizable" failed with [^.]*W=3[^.]* too, where a run only has to keep a weaker promise/,
+    );
+  },
+);

@@ -11,6 +11,7 @@ import { abbreviateUntested } from "../../src/diagnosis/outline.js";
 import { diagnose } from "../../src/diagnosis/violations.js";
 import { eventsOfPicture } from "../checker/history/picture.js";
 import { brokenRun, hostileTransactions, ringRun } from "../report/transactions.js";
+import { longTest } from "../support/long-tests.js";
 import { linesWith } from "../support/wording.js";
 import { freshDir, kvtestHere } from "./kvtest.js";
 
@@ -183,38 +184,43 @@ const simulate = async (options: string): Promise<string> =>
   (await kvtestHere(`run --simulate --seed 1 --nodes 3 --rate 100 ${options}`.split(" "), dir))
     .stdout;
 
-test("a pass names the database and what was not tested, and leaves the rest to --verbose and the page", async () => {
-  const brief = await simulate("--nemesis partition --time-limit 2");
-  const lines = brief.split("\n");
-  expect(lines[0]).toMatch(/^VALID .*reference store.*leader.*: linearizable, converges$/);
-  expect(brief).toMatch(/not tested one follower isolated, .* and \d+ more \(no time/);
-  expect(brief).toMatch(/^ {2}faults +1 took effect; the nodes had 1 outage$/m);
-  const verbose = (await kvtestHere(["check", "runs/latest", "--verbose"], dir)).stdout.replaceAll(
-    /\s+/g,
-    " ",
-  );
-  expect(verbose).toContain(lines[0]!.replace("  ", " "));
-  const page = readFileSync(join(dir, "runs/latest/report.html"), "utf8");
-  for (const detail of [
-    "leader isolated (n1)",
-    "Served by: n1",
-    "Read back: the last write",
-    "long partition of leader",
-    "not tested, because these settings let no other node take over",
-    "p99",
-  ]) {
-    expect(
-      [brief, verbose, page].map((text) => text.includes(detail)),
-      detail,
-    ).toEqual([false, true, true]);
-  }
-});
+longTest(
+  "a pass names the database and what was not tested, and leaves the rest to --verbose and the page",
+  async () => {
+    const brief = await simulate("--nemesis partition --time-limit 2");
+    const lines = brief.split("\n");
+    expect(lines[0]).toMatch(/^VALID .*reference store.*leader.*: linearizable, converges$/);
+    expect(brief).toMatch(/not tested one follower isolated, .* and \d+ more \(no time/);
+    expect(brief).toMatch(/^ {2}faults +1 took effect; the nodes had 1 outage$/m);
+    const verbose = (
+      await kvtestHere(["check", "runs/latest", "--verbose"], dir)
+    ).stdout.replaceAll(/\s+/g, " ");
+    expect(verbose).toContain(lines[0]!.replace("  ", " "));
+    const page = readFileSync(join(dir, "runs/latest/report.html"), "utf8");
+    for (const detail of [
+      "leader isolated (n1)",
+      "Served by: n1",
+      "Read back: the last write",
+      "long partition of leader",
+      "not tested, because these settings let no other node take over",
+      "p99",
+    ]) {
+      expect(
+        [brief, verbose, page].map((text) => text.includes(detail)),
+        detail,
+      ).toEqual([false, true, true]);
+    }
+  },
+);
 
-test("a pass names its weaker model, its outages and the trials that are left out", async () => {
-  const quorums = "--mode quorum --read-quorum 1 --write-quorum 3";
-  const text = await simulate(`${quorums} --nemesis partition --time-limit 4`);
-  expect(text).toMatch(/^VALID [^]* regular +yes [^]* Longest outage: writes [^]* not tested /);
-});
+longTest(
+  "a pass names its weaker model, its outages and the trials that are left out",
+  async () => {
+    const quorums = "--mode quorum --read-quorum 1 --write-quorum 3";
+    const text = await simulate(`${quorums} --nemesis partition --time-limit 4`);
+    expect(text).toMatch(/^VALID [^]* regular +yes [^]* Longest outage: writes [^]* not tested /);
+  },
+);
 
 test("a pass with many reasons for what was not tested folds them", () => {
   const history = pairEvents(eventsOfPicture("0: |-w1-| |-r1-|"));

@@ -8,7 +8,7 @@ import { freshDir, kvtestHere } from "./kvtest.js";
 
 type SweepOutput = SweepReport & { readonly dir: string };
 
-test("the cluster grows with the largest write quorum, unless --nodes is given", async () => {
+longTest("the cluster grows with the largest write quorum, unless --nodes is given", async () => {
   const flags = ["sweep", "--mode", "leader", "--write-quorum", "1..5", "--list"];
   const larger = await kvtestHere(flags);
   expect([larger.exitCode, larger.stdout.trim().split("\n").length]).toEqual([0, 5]);
@@ -109,7 +109,7 @@ longTest(
   },
 );
 
-test("a mode alone is compared in its sensible settings, and given options stay", async () => {
+longTest("a mode alone is compared in its sensible settings, and given options stay", async () => {
   const list = async (words: string) =>
     (await kvtestHere(`sweep --list ${words}`.split(" "))).stdout.split("\n");
   expect(await list("--mode quorum")).toHaveLength(3 * 3);
@@ -127,7 +127,7 @@ test("a mode alone is compared in its sensible settings, and given options stay"
   ]);
 });
 
-test.each([
+longTest.each([
   ["--mode quorum", "partition+kill"],
   ["--mode quorum --nodes 3 --read-quorum 1..3 --write-quorum 1..3", "partition+kill"],
   ["--db redis --set wait=0..2", "partition+kill"],
@@ -210,7 +210,7 @@ test("a sweep with a single setting says how to compare several", async () => {
   expect(stderr).toContain("only one setting");
 });
 
-test.each([
+longTest.each([
   ["", true],
   ["--rate 500", false],
   ["--rate 50,500", false],

@@ -13,6 +13,7 @@ import {
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
 import { readConfig } from "../../src/directory/run-directory.js";
+import { longTest } from "../support/long-tests.js";
 import { hideFolders, lastLine } from "../support/wording.js";
 import { freshDir, isInvalid, kvtestHere, repeatUntil } from "./kvtest.js";
 
@@ -196,7 +197,7 @@ describe("unusual files", () => {
   });
 });
 
-test("check and report warn if the history has changed since it was checked", async () => {
+longTest("check and report warn if the history has changed since it was checked", async () => {
   const dir = forgeRun("config.json", {});
   for (const command of ["check", "report"] as const) {
     const { stderr } = await kvtestHere(COMMANDS[command](dir));

@@ -2,6 +2,7 @@
 
 import { execa } from "execa";
 import { expect, test } from "vitest";
+import { longTest } from "../support/long-tests.js";
 import { freshDir, program } from "./kvtest.js";
 
 const WINDOWS =
@@ -14,7 +15,7 @@ const runOnWindows = (...flags: readonly string[]) =>
     reject: false,
   });
 
-test("the simulated reference store needs no container, and no other program", async () => {
+longTest("the simulated reference store needs no container, and no other program", async () => {
   const { stdout, stderr } = await runOnWindows("--simulate", "--operations=20", "--seed=1");
   expect(stdout, stderr).toMatch(/^VALID /);
 });

@@ -2,6 +2,7 @@ import { once } from "node:events";
 import { createServer } from "node:net";
 import { expect, test } from "vitest";
 import { findFreePorts } from "../../src/cluster/free-ports.js";
+import { longTest } from "../support/long-tests.js";
 
 test("the ports are distinct, free, and outside the ephemeral range", async () => {
   const ports = await findFreePorts(200);
@@ -35,8 +36,11 @@ test("ports in use and ports that were returned before are skipped", async () =>
   for (const holder of holders) holder.close();
 });
 
-test("no port is one that fetch refuses, even after a round through the whole range", async () => {
-  for (let round = 0; round < 100; round++) {
-    expect(Math.min(...(await findFreePorts(100)))).toBeGreaterThan(10_080);
-  }
-});
+longTest(
+  "no port is one that fetch refuses, even after a round through the whole range",
+  async () => {
+    for (let round = 0; round < 100; round++) {
+      expect(Math.min(...(await findFreePorts(100)))).toBeGreaterThan(10_080);
+    }
+  },
+);

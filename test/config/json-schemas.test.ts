@@ -5,6 +5,7 @@ import { parse } from "yaml";
 import * as z from "zod";
 import { freshDir, kvtestHere, repoRoot } from "../cli/kvtest.js";
 import { listBlocks, PAGES, readPage } from "../docs/pages.js";
+import { longTest } from "../support/long-tests.js";
 
 const readSchema = (file: string) =>
   z.fromJSONSchema(JSON.parse(readFileSync(file, "utf8")) as z.core.JSONSchema.JSONSchema);
@@ -46,7 +47,7 @@ test.each([
   expect(config.safeParse(parse(text)).success).toBe(false);
 });
 
-test.each([
+longTest.each([
   ["valid", "--operations 20"],
   [
     "invalid",

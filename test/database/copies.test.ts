@@ -16,7 +16,7 @@ import { formatOwnSuite } from "../../src/setup/init/files.js";
 import { learnReplies } from "../../src/setup/init/learn.js";
 import { freshDir, kvtestHere } from "../cli/kvtest.js";
 import { VirtualTime } from "../nemesis/virtual-time.js";
-import { oneIn } from "../support/long-tests.js";
+import { longTest } from "../support/long-tests.js";
 import { serveInMemory } from "./http-store.js";
 
 /**
@@ -89,11 +89,16 @@ async function runStore(delay: Delay, fields: Partial<DatabaseDefinition> = {}) 
   );
 }
 
-test("a store with two copies of each key is valid, and gets unusual keys and values", async () => {
-  const { verdict, dir } = await runStore(TWO_COPIES, { copies: 2 });
-  expect(verdict.status).toBe("valid");
-  expect(readFileSync(join(dir, "history.jsonl"), "utf8")).not.toContain("the dump does not show");
-});
+longTest(
+  "a store with two copies of each key is valid, and gets unusual keys and values",
+  async () => {
+    const { verdict, dir } = await runStore(TWO_COPIES, { copies: 2 });
+    expect(verdict.status).toBe("valid");
+    expect(readFileSync(join(dir, "history.jsonl"), "utf8")).not.toContain(
+      "the dump does not show",
+    );
+  },
+);
 
 test.each<[string, Partial<DatabaseDefinition>, RegExp]>([
   ["no number", {}, /each key on 2 nodes of 3[^]*use copies: 2\n/],
@@ -104,7 +109,7 @@ test.each<[string, Partial<DatabaseDefinition>, RegExp]>([
   await expect(runStore(TWO_COPIES, fields)).rejects.toThrow(says);
 });
 
-oneIn(2).each<[string, Delay, Partial<DatabaseDefinition>, RegExp]>([
+longTest.each<[string, Delay, Partial<DatabaseDefinition>, RegExp]>([
   ["too few copies", ONE_COPY, { copies: 2 }, /k\d+ has 1 of 2 copies [^:]*: n\d has \d+\./],
   [
     "holders that differ",

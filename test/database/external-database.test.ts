@@ -13,6 +13,7 @@ import {
 import type { HttpTemplate } from "../../src/database/templates/http.js";
 import type { Invocation } from "../../src/workload/generator.js";
 import { microOpMapping } from "../../src/workload/micro-ops.js";
+import { longTest } from "../support/long-tests.js";
 import { createHttpClient } from "./http-store.js";
 
 const op = (f: string, value: Json = null, key: string | null = "k"): Invocation => ({
@@ -60,7 +61,7 @@ describe("a database client in code", () => {
     });
   });
 
-  test("a write fails only on a definite error", async () => {
+  longTest("a write fails only on a definite error", async () => {
     const definite = clientOf(failing(new DefiniteError("mismatch", "it was 3")));
     expect(await definite.invoke(op("write", 1))).toMatchObject({
       type: "fail",

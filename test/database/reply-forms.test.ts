@@ -14,6 +14,7 @@ import { createTemplateClient } from "../../src/database/templates/template-clie
 import { decodeValues, parseStored, WrittenValues } from "../../src/database/written-values.js";
 import { call, note, toHistory } from "../checker/run/complete-run.js";
 import { runService } from "../run/virtual-service.js";
+import { longTest } from "../support/long-tests.js";
 import { type Reply, serveInMemory } from "./http-store.js";
 
 const options = { signal: new AbortController().signal };
@@ -149,28 +150,31 @@ test("an unexpected reply is a violation that shows the reply, and how to declar
   );
 });
 
-test("a cluster that does not try the edge cases accepts the forms that the first one has seen", async () => {
-  let learned: Learned = {};
-  const runCluster = async (known: Learned) => {
-    // The store puts quotes only around texts that could be taken for numbers.
-    const data = new Map<string, Json>();
-    const encode = (value: Json) =>
-      typeof value === "string" && /^\d/.test(value) ? `"${value}"` : value;
-    const { verdict } = await runService(
-      (library) => ({
-        read: (key) => library.call(() => data.get(key) ?? null),
-        write: (key, value) => library.call(() => void data.set(key, encode(value))),
-      }),
-      { workload: "unique-register", expect: "linearizable", timeLimit: "1s" },
-      {
-        learned: known,
-        fields: { edgeCases: ["text values", "Unicode values", "digits as text"] },
-        observer: { learned: (facts) => (learned = { ...facts, ...learned }) },
-      },
-    );
-    return verdict.status;
-  };
+longTest(
+  "a cluster that does not try the edge cases accepts the forms that the first one has seen",
+  async () => {
+    let learned: Learned = {};
+    const runCluster = async (known: Learned) => {
+      // The store puts quotes only around texts that could be taken for numbers.
+      const data = new Map<string, Json>();
+      const encode = (value: Json) =>
+        typeof value === "string" && /^\d/.test(value) ? `"${value}"` : value;
+      const { verdict } = await runService(
+        (library) => ({
+          read: (key) => library.call(() => data.get(key) ?? null),
+          write: (key, value) => library.call(() => void data.set(key, encode(value))),
+        }),
+        { workload: "unique-register", expect: "linearizable", timeLimit: "1s" },
+        {
+          learned: known,
+          fields: { edgeCases: ["text values", "Unicode values", "digits as text"] },
+          observer: { learned: (facts) => (learned = { ...facts, ...learned }) },
+        },
+      );
+      return verdict.status;
+    };
 
-  expect([await runCluster({}), await runCluster(learned)]).toEqual(["valid", "valid"]);
-  expect(await runCluster({ ...learned, replyForms: [] })).toBe("invalid");
-});
+    expect([await runCluster({}), await runCluster(learned)]).toEqual(["valid", "valid"]);
+    expect(await runCluster({ ...learned, replyForms: [] })).toBe("invalid");
+  },
+);

@@ -289,14 +289,20 @@ function createDeduplicating(): Follower {
   };
 }
 
-test("a constant id is a mistake of the definition, and the same store passes with {requestId}", async () => {
-  const withId = (id: string): Store => ({
-    http: { write: { ...write, headers: { "X-Request-Id": id } } },
-    leader: createDeduplicating(),
-  });
-  await expectRefusal(withId("1"), /the next one was acknowledged and lost[^]*write \{requestId\}/);
-  expect((await runStore(withId("{requestId}"))).status).toBe("valid");
-});
+longTest(
+  "a constant id is a mistake of the definition, and the same store passes with {requestId}",
+  async () => {
+    const withId = (id: string): Store => ({
+      http: { write: { ...write, headers: { "X-Request-Id": id } } },
+      leader: createDeduplicating(),
+    });
+    await expectRefusal(
+      withId("1"),
+      /the next one was acknowledged and lost[^]*write \{requestId\}/,
+    );
+    expect((await runStore(withId("{requestId}"))).status).toBe("valid");
+  },
+);
 
 /** Gives this reply with status 200 to everything but a read, and changes nothing. */
 const ignoresChanges =
@@ -342,7 +348,7 @@ oneIn(3).each<[unknown, unknown, RegExp]>([
     ),
 );
 
-oneIn(2).each([{ ok: DONE }, { ok: DONE, redirect: "/to" }])(
+longTest.each([{ ok: DONE }, { ok: DONE, redirect: "/to" }])(
   "a store whose followers refuse with status 200 passes with %j",
   async (rules) => {
     const http = { write: { ...write, ...rules } };
@@ -351,7 +357,7 @@ oneIn(2).each([{ ok: DONE }, { ok: DONE, redirect: "/to" }])(
   },
 );
 
-oneIn(2).each([
+longTest.each([
   ["delete", { path: "/kv/{key}" }],
   ["cas", cas],
 ])("the request for a %s of such a store needs `ok` too", async (f, request) => {
@@ -363,7 +369,7 @@ oneIn(2).each([
   expect((await runStore(withRules({ ok: DONE }))).status).toBe("valid");
 });
 
-oneIn(2).each<[string, unknown, object?]>([
+longTest.each<[string, unknown, object?]>([
   ["the reply of the leader", { code: "done", node: "n2" }],
   ["a reply that `ok` lists", { code: "queued" }, { ok: [...DONE, { "/code": "queued" }] }],
 ])("a follower that drops writes with %s is invalid", async (_, reply, rules) => {
@@ -376,7 +382,7 @@ oneIn(2).each<[string, unknown, object?]>([
   expect(status, because).toBe("invalid");
 });
 
-test("a follower that passes writes on may acknowledge them in other words", async () => {
+longTest("a follower that passes writes on may acknowledge them in other words", async () => {
   const follower = acknowledges({ code: "forwarded" });
   expect((await runStore({ ...REFUSES_WITH_200, follower })).status).toBe("valid");
 });
@@ -390,29 +396,38 @@ test("refusals with status 200 before the first election are waited out", async 
   await expectRefusal({ ...REFUSES_WITH_200, leader }, "use ok: [ { /code: done } ]");
 });
 
-test("the right definition passes, and no write goes to the follower that refuses them", async () => {
-  const { status, warnings, history } = await runStore({
-    http: { cas, dump },
-    more: { writeNodes: undefined },
-  });
-  expect([status, warnings]).toEqual(["valid", expect.stringContaining("only n1 accepted writes")]);
-  expect(history).toMatch(/"ok".*"read".*"n2"/);
-  expect(history).not.toMatch(/HTTP 403|(?<!"f":")probe/);
-});
+longTest(
+  "the right definition passes, and no write goes to the follower that refuses them",
+  async () => {
+    const { status, warnings, history } = await runStore({
+      http: { cas, dump },
+      more: { writeNodes: undefined },
+    });
+    expect([status, warnings]).toEqual([
+      "valid",
+      expect.stringContaining("only n1 accepted writes"),
+    ]);
+    expect(history).toMatch(/"ok".*"read".*"n2"/);
+    expect(history).not.toMatch(/HTTP 403|(?<!"f":")probe/);
+  },
+);
 
-test("the baseline takes from the smoke test which nodes serve reads, and which fail for a missing key", async () => {
-  const asked: string[] = [];
-  const failsAbsent: Follower = (data, request) => {
-    if (request.method === "GET") asked.push(request.path);
-    const reply = refusesWrites(data, request);
-    return reply[0] === 400 ? [503, "sorry"] : reply;
-  };
-  const { history } = await runStore({ follower: failsAbsent });
-  const baseline = history.split("\n").find((line) => line.includes('"failAbsent"'));
-  expect(baseline).toContain('{"node":"n1","kind":"read"},{"node":"n2","kind":"read"}');
-  expect(baseline).toContain('"failAbsent":["n2"]');
-  expect(asked.filter((path) => path.endsWith("probeAbsent"))).toEqual([]);
-});
+longTest(
+  "the baseline takes from the smoke test which nodes serve reads, and which fail for a missing key",
+  async () => {
+    const asked: string[] = [];
+    const failsAbsent: Follower = (data, request) => {
+      if (request.method === "GET") asked.push(request.path);
+      const reply = refusesWrites(data, request);
+      return reply[0] === 400 ? [503, "sorry"] : reply;
+    };
+    const { history } = await runStore({ follower: failsAbsent });
+    const baseline = history.split("\n").find((line) => line.includes('"failAbsent"'));
+    expect(baseline).toContain('{"node":"n1","kind":"read"},{"node":"n2","kind":"read"}');
+    expect(baseline).toContain('"failAbsent":["n2"]');
+    expect(asked.filter((path) => path.endsWith("probeAbsent"))).toEqual([]);
+  },
+);
 
 longTest("a store that breaks on the read of a missing key is left to the run", async () => {
   let isBroken = false;
@@ -441,7 +456,7 @@ function beBusy(times: number): Follower {
     request.path.startsWith("/cas/") && left-- > 0 ? [409, "busy"] : answer(data, request);
 }
 
-test.each([
+longTest.each([
   [0, null],
   [Infinity, ["refusals of cas at n2"]],
 ])("a node that is busy %s times leaves untested: %j", async (times, untested) => {
@@ -450,21 +465,24 @@ test.each([
   expect([status, history.match(/refusals of cas[^"]*/g)]).toEqual(["valid", untested]);
 });
 
-test("a store that is busy for its first seconds is waited for", async () => {
+longTest("a store that is busy for its first seconds is waited for", async () => {
   const { status, history } = await runStore({ http: { cas }, leader: beBusy(20) });
   expect(status).toBe("valid");
   expect(history).not.toContain("refusals of cas");
 });
 
-test("a store that stays busy gets advice that lets the run begin, but does not pass", async () => {
-  const leader = beBusy(Infinity);
-  await expectRefusal({ http: { cas }, leader }, /"try again", list it in notDone/);
+longTest(
+  "a store that stays busy gets advice that lets the run begin, but does not pass",
+  async () => {
+    const leader = beBusy(Infinity);
+    await expectRefusal({ http: { cas }, leader }, /"try again", list it in notDone/);
 
-  const { status } = await runStore({ http: { cas: { ...cas, notDone: [409] } }, leader });
-  expect(status).toBe("unknown");
-});
+    const { status } = await runStore({ http: { cas: { ...cas, notDone: [409] } }, leader });
+    expect(status).toBe("unknown");
+  },
+);
 
-test("writes follow a new leader, and reach both leaders of a split brain", async () => {
+longTest("writes follow a new leader, and reach both leaders of a split brain", async () => {
   let served = 0;
   const other: Data = new Map();
   const takesOver: Follower = (data, request) => {
@@ -491,7 +509,7 @@ test("a backend without the API is neither a replica that lags nor one that has 
   );
 });
 
-test("a stale replica is a violation, not a mistake of the definition", async () => {
+longTest("a stale replica is a violation, not a mistake of the definition", async () => {
   const copy: Data = new Map();
   const lags: Follower = (data, request) => {
     const reply = refusesWrites(copy, request);
@@ -560,10 +578,13 @@ oneIn(4).each<[string, Follower, object?]>([
   expect(because).not.toContain("n2 (reads");
 });
 
-test("with reads at the leader, a warning says if every node looks like the leader", async () => {
-  const { warnings } = await runStore({ follower: answer, more: AT_LEADER });
-  expect(warnings).toContain("every node accepts writes");
-});
+longTest(
+  "with reads at the leader, a warning says if every node looks like the leader",
+  async () => {
+    const { warnings } = await runStore({ follower: answer, more: AT_LEADER });
+    expect(warnings).toContain("every node accepts writes");
+  },
+);
 
 /** n2 takes over after 20 operations of clients, and n1 keeps the data of that moment. */
 function createFailover(follow: Follower, deposed: Follower): Store {
@@ -580,21 +601,27 @@ function createFailover(follow: Follower, deposed: Follower): Store {
   };
 }
 
-test("a leader that steps down is not accused of the reads that it answers as a follower", async () => {
-  const { status, because } = await runStore(createFailover(refusesWrites, refusesWrites), {
-    timeLimit: "3",
-  });
-  expect(status).toBe("valid");
-  expect(because.split(". ")[1]).toMatchInlineSnapshot(`"Served by: n1, n2 (reads and writes)"`);
-});
+longTest(
+  "a leader that steps down is not accused of the reads that it answers as a follower",
+  async () => {
+    const { status, because } = await runStore(createFailover(refusesWrites, refusesWrites), {
+      timeLimit: "3",
+    });
+    expect(status).toBe("valid");
+    expect(because.split(". ")[1]).toMatchInlineSnapshot(`"Served by: n1, n2 (reads and writes)"`);
+  },
+);
 
-test("where followers refuse reads, a deposed leader that still answers them is caught", async () => {
-  const { status, because } = await runStore(
-    createFailover(() => [421], refusesWrites),
-    { timeLimit: "3" },
-  );
-  expect(status, because).toBe("invalid");
-});
+longTest(
+  "where followers refuse reads, a deposed leader that still answers them is caught",
+  async () => {
+    const { status, because } = await runStore(
+      createFailover(() => [421], refusesWrites),
+      { timeLimit: "3" },
+    );
+    expect(status, because).toBe("invalid");
+  },
+);
 
 test("a node that is named for writes, and fails them all, keeps the run from passing", async () => {
   const follower: Follower = (data, request) =>
@@ -615,21 +642,24 @@ test("a store that keeps writes and answers 503 is not accused", async () => {
   expect((await runStore({ leader: lacksQuorum })).status).toBe("valid");
 });
 
-test("a store that acknowledges no write is unknown, and a typo in its definition is still named", async () => {
-  const lacksQuorum: Follower = (data, request) => {
-    const reply = answer(data, request);
-    return request.method === "PUT" ? [503, "no quorum"] : reply;
-  };
-  await expectRefusal(
-    { http: { read: { ...read, value: "/val" } }, leader: lacksQuorum },
-    "use value: /value",
-  );
-  const { status, warnings } = await runStore({ leader: lacksQuorum });
-  expect(status).toBe("unknown");
-  expect(warnings.split(": n1 <")[0]).toMatchInlineSnapshot(
-    `"smoke test: a write was stored but not acknowledged"`,
-  );
-});
+longTest(
+  "a store that acknowledges no write is unknown, and a typo in its definition is still named",
+  async () => {
+    const lacksQuorum: Follower = (data, request) => {
+      const reply = answer(data, request);
+      return request.method === "PUT" ? [503, "no quorum"] : reply;
+    };
+    await expectRefusal(
+      { http: { read: { ...read, value: "/val" } }, leader: lacksQuorum },
+      "use value: /value",
+    );
+    const { status, warnings } = await runStore({ leader: lacksQuorum });
+    expect(status).toBe("unknown");
+    expect(warnings.split(": n1 <")[0]).toMatchInlineSnapshot(
+      `"smoke test: a write was stored but not acknowledged"`,
+    );
+  },
+);
 
 /** `fails`: which reads of existing keys get the same reply as a missing key. */
 const failsAlike =
@@ -644,27 +674,30 @@ const alike = (field: string) => ({
   read: { path: read.path, value: "/value", [field]: [{ "/success": false }] },
 });
 
-test("a store that answers a missing key and a failure alike is accused only if its user rules that out", async () => {
-  let count = 0;
-  const node = failsAlike((path) => /k\d+$/.test(path) && ++count < 60 && count % 3 === 0);
-  await expectRefusal(onBoth(node), "use absentOrFailed: [ { /value: null } ]");
-  await expectRefusal(
-    onBoth(node, { http: { ...alike("absentOrFailed"), ...DELETE } }),
-    "remove delete",
-  );
-  const { status, because, warnings, history } = await runStore(
-    onBoth(node, { http: alike("absentOrFailed") }),
-  );
-  expect(status, because).toBe("valid");
-  expect(warnings.split(": n1 <")[0], because).toMatchInlineSnapshot(
-    `"smoke test: the reply for a missing key could also mean a failure, so a key that vanishes shows only as reads that fail, and deletes are not tested; if it never means a failure, rename absentOrFailed to absent"`,
-  );
-  expect(history).toMatch(/"fail","f":"read".*no value, or a failure/);
-  count = 0;
-  expect((await runStore(onBoth(node, { http: alike("absent") }))).status).toBe("invalid");
-});
+longTest(
+  "a store that answers a missing key and a failure alike is accused only if its user rules that out",
+  async () => {
+    let count = 0;
+    const node = failsAlike((path) => /k\d+$/.test(path) && ++count < 60 && count % 3 === 0);
+    await expectRefusal(onBoth(node), "use absentOrFailed: [ { /value: null } ]");
+    await expectRefusal(
+      onBoth(node, { http: { ...alike("absentOrFailed"), ...DELETE } }),
+      "remove delete",
+    );
+    const { status, because, warnings, history } = await runStore(
+      onBoth(node, { http: alike("absentOrFailed") }),
+    );
+    expect(status, because).toBe("valid");
+    expect(warnings.split(": n1 <")[0], because).toMatchInlineSnapshot(
+      `"smoke test: the reply for a missing key could also mean a failure, so a key that vanishes shows only as reads that fail, and deletes are not tested; if it never means a failure, rename absentOrFailed to absent"`,
+    );
+    expect(history).toMatch(/"fail","f":"read".*no value, or a failure/);
+    count = 0;
+    expect((await runStore(onBoth(node, { http: alike("absent") }))).status).toBe("invalid");
+  },
+);
 
-test("such a store does not pass if a key vanishes", async () => {
+longTest("such a store does not pass if a key vanishes", async () => {
   const loses = failsAlike((path) => path.endsWith("k0"));
   const { status, because } = await runStore(onBoth(loses, { http: alike("absentOrFailed") }));
   expect([status, because]).toEqual([
@@ -739,45 +772,48 @@ test.each([4096, 65_535])(
   },
 );
 
-test("a correct store gets every edge case and deletes, and its history has only small numbers", async () => {
-  const [store, seen] = [keepTexts(), [] as string[]];
-  const listens: Follower = (data, request) => {
-    if (!request.path.includes("probe")) {
-      seen.push(`${request.method} ${request.path} ${request.body}`);
+longTest(
+  "a correct store gets every edge case and deletes, and its history has only small numbers",
+  async () => {
+    const [store, seen] = [keepTexts(), [] as string[]];
+    const listens: Follower = (data, request) => {
+      if (!request.path.includes("probe")) {
+        seen.push(`${request.method} ${request.path} ${request.body}`);
+      }
+      return store(data, request);
+    };
+    const { status, history } = await runStore(
+      onBoth(listens, { http: { cas, dump, ...DELETE } }),
+      MANY_KEYS,
+    );
+    expect([status, readCoverage(history)]).toEqual([
+      "valid",
+      { edgeCases: EDGE_CASE_NAMES, untested: {} },
+    ]);
+
+    const large = await runStore(onBoth(listens, { http: { cas, dump, ...DELETE } }), LARGE);
+    expect(large.status, large.because).toBe("valid");
+    for (const sent of [
+      /^DELETE/,
+      /"value":""/,
+      /"value":"null"/,
+      /\\n/,
+      /😀/,
+      /"old":"v\d+[a-g]{4900}/,
+      /\/\w+a{300}/,
+      /%2F/,
+    ]) {
+      expect(
+        seen.some((line) => sent.test(line)),
+        String(sent),
+      ).toBe(true);
     }
-    return store(data, request);
-  };
-  const { status, history } = await runStore(
-    onBoth(listens, { http: { cas, dump, ...DELETE } }),
-    MANY_KEYS,
-  );
-  expect([status, readCoverage(history)]).toEqual([
-    "valid",
-    { edgeCases: EDGE_CASE_NAMES, untested: {} },
-  ]);
+    expect(history).toMatch(/"ok","f":"write","key":"k\d+","value":null/);
+    expect(history).not.toMatch(/abcdefg|aaaa|😀/);
+  },
+);
 
-  const large = await runStore(onBoth(listens, { http: { cas, dump, ...DELETE } }), LARGE);
-  expect(large.status, large.because).toBe("valid");
-  for (const sent of [
-    /^DELETE/,
-    /"value":""/,
-    /"value":"null"/,
-    /\\n/,
-    /😀/,
-    /"old":"v\d+[a-g]{4900}/,
-    /\/\w+a{300}/,
-    /%2F/,
-  ]) {
-    expect(
-      seen.some((line) => sent.test(line)),
-      String(sent),
-    ).toBe(true);
-  }
-  expect(history).toMatch(/"ok","f":"write","key":"k\d+","value":null/);
-  expect(history).not.toMatch(/abcdefg|aaaa|😀/);
-});
-
-test.each<[string, Follower]>([
+oneIn(3).each<[string, Follower]>([
   ["large values", keepTexts((text) => text.slice(0, 4096))],
   ["values with line breaks", keepTexts((text) => text.split("\n")[0]!)],
   ["values with separators", keepTexts((text) => text.trim())],
@@ -816,7 +852,7 @@ test.each<[string, Follower]>([
   },
 );
 
-oneIn(3).each<[string, (count: number) => boolean]>([
+longTest.each<[string, (count: number) => boolean]>([
   ["three of four writes", (count) => count % 4 !== 0],
   ["every other write", (count) => count % 2 === 0],
   ["eight writes in a row", (count) => count % 12 >= 4],
@@ -937,7 +973,7 @@ const inPath: Follower = (data, { method, path }) => {
   return data.has(key) ? [200, `${data.get(key)}\n`] : [404];
 };
 
-oneIn(6).each<[string, Store, { readonly [what: string]: string }, string]>([
+longTest.each<[string, Store, { readonly [what: string]: string }, string]>([
   [
     "refuses line breaks",
     onBoth(refuses(/\\n/)),
@@ -1003,15 +1039,18 @@ oneIn(6).each<[string, Store, { readonly [what: string]: string }, string]>([
   },
 );
 
-test("a delete that is ignored is found, and one with a wrong path is a mistake of the definition", async () => {
-  const ignores: Follower = (data, request) =>
-    request.method === "DELETE" ? [204] : keepTexts()(data, request);
-  expect((await runStore(onBoth(ignores, { http: DELETE }), MANY_KEYS)).status).toBe("invalid");
-  await expectRefusal(
-    { http: { delete: { path: "/remove/{key}" } } },
-    "http.delete: the store refuses the delete",
-  );
-});
+longTest(
+  "a delete that is ignored is found, and one with a wrong path is a mistake of the definition",
+  async () => {
+    const ignores: Follower = (data, request) =>
+      request.method === "DELETE" ? [204] : keepTexts()(data, request);
+    expect((await runStore(onBoth(ignores, { http: DELETE }), MANY_KEYS)).status).toBe("invalid");
+    await expectRefusal(
+      { http: { delete: { path: "/remove/{key}" } } },
+      "http.delete: the store refuses the delete",
+    );
+  },
+);
 
 longTest(
   "deletes are left out where a weak model is expected, and one that found nothing is then no lost write",
@@ -1030,7 +1069,7 @@ longTest(
   },
 );
 
-test("kvtest run, ci and doctor name the line in the suite", async () => {
+longTest("kvtest run, ci and doctor name the line in the suite", async () => {
   const { dir } = await createProject({ http: { read: { ...read, value: "/val" } } }, serve);
   const database = readFileSync(join(dir, "db.yaml"), "utf8").replaceAll(/^/gm, "  ");
   writeFileSync(join(dir, "kvtest.config.yaml"), `tests: [{ name: calm }]\ndatabase:\n${database}`);

@@ -15,6 +15,7 @@ import { scoreVerdict } from "../../src/diagnosis/scorecard.js";
 import { diagnose } from "../../src/diagnosis/violations.js";
 import { inTurn } from "../checker/history/in-turn.js";
 import { between, type Draw, drawn, forAll, oneOf, type Shorten } from "../support/drawn.js";
+import { longTest } from "../support/long-tests.js";
 import { rounds } from "../support/rounds.js";
 
 type Step = readonly [f: string, key: number, value: number | readonly number[] | null];
@@ -221,25 +222,28 @@ function listClauses(anomaly: ExplainedAnomaly): readonly string[] {
 /** With fewer cases, some kinds of sentences would never be said. */
 const CASES = Math.max(150, rounds(500));
 
-test.each(["append", "w"] as const)("what is said about transactions with %s is true", (write) => {
-  const used = new Set<string>();
-  forAll(drawn(drawTransactions(write)), CASES, (calls) => {
-    for (const level of ["strict-serializable", "snapshot-isolation"] as const) {
-      const name = write === "w" ? "rw-register" : "list-append";
-      const { history, verdict } = checkHistory(calls, {
-        workload: { name },
-        expect: level,
-        informational: [],
-      });
-      const details = verdict.verdicts[0]!.details as IsolationDetails | null;
-      for (const anomaly of details?.anomalies ?? []) {
-        const rules = listTransactionRules(history.operations, anomaly);
-        for (const clause of listClauses(anomaly)) requireTrue(clause, rules, used);
+longTest.each(["append", "w"] as const)(
+  "what is said about transactions with %s is true",
+  (write) => {
+    const used = new Set<string>();
+    forAll(drawn(drawTransactions(write)), CASES, (calls) => {
+      for (const level of ["strict-serializable", "snapshot-isolation"] as const) {
+        const name = write === "w" ? "rw-register" : "list-append";
+        const { history, verdict } = checkHistory(calls, {
+          workload: { name },
+          expect: level,
+          informational: [],
+        });
+        const details = verdict.verdicts[0]!.details as IsolationDetails | null;
+        for (const anomaly of details?.anomalies ?? []) {
+          const rules = listTransactionRules(history.operations, anomaly);
+          for (const clause of listClauses(anomaly)) requireTrue(clause, rules, used);
+        }
       }
-    }
-  });
-  expect(used.size).toBeGreaterThan(10);
-});
+    });
+    expect(used.size).toBeGreaterThan(10);
+  },
+);
 
 /** Each operation has a client of its own, and writes the number of that client. */
 const drawRegister = (draw: Draw, shorten: Shorten): object[] =>
@@ -286,7 +290,7 @@ function listRegisterRules(operations: readonly Operation[]): readonly Rule[] {
   ];
 }
 
-test("what is said about a register is true", () => {
+longTest("what is said about a register is true", () => {
   const used = new Set<string>();
   forAll(drawn(drawRegister), CASES, (calls) => {
     const checked = checkHistory(calls, { initial: { kind: "value", value: null } });

@@ -20,6 +20,7 @@ import { smallEvents } from "../checker/isolation/random-history.js";
 import { fromEvents, type TxnEvent } from "../checker/isolation/txns.js";
 import { generateHistory, isLinearizable } from "../checker/workload/random-history.js";
 import { between, type Draw, drawn, forAll } from "../support/drawn.js";
+import { longTest } from "../support/long-tests.js";
 import { rounds } from "../support/rounds.js";
 
 type Request = Pick<Operation, "f" | "value">;
@@ -158,7 +159,7 @@ function hideOthers(events: readonly TxnEvent[], shown: readonly number[]): read
   });
 }
 
-test.each(["list-append", "rw-register"] as const)(
+longTest.each(["list-append", "rw-register"] as const)(
   "the axioms of a level reject the transactions that are shown against it in %s",
   (name) => {
     const levels = LEVELS.filter(({ rule }) => rule !== "uncommitted");

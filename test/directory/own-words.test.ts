@@ -13,6 +13,7 @@ import { addSecrets } from "../../src/core/secrets.js";
 import { describeRunError } from "../../src/harness/worker.js";
 import { freshDir, program } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
+import { longTest } from "../support/long-tests.js";
 
 const WORDS = process.env["JOB_NAME"]!;
 
@@ -65,7 +66,7 @@ const check = () => ({ status: "unknown", because: "strict-serializable, strict,
 export default { database: "reference", checkers: [{ ...linearizable(), name: "model" }, { name: "own", check }] };`;
 
 // This needs a process of its own, because a process never forgets a secret.
-test("a password changes no word of kvtest in a verdict", async () => {
+longTest("a password changes no word of kvtest in a verdict", async () => {
   const cwd = freshDir();
   onTestFinished(() => rmSync(cwd, { recursive: true }));
   writeFileSync(join(cwd, "test.mjs"), TEST_MODULE);

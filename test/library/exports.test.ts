@@ -5,6 +5,7 @@ import vm from "node:vm";
 import { build } from "esbuild";
 import { expect, test } from "vitest";
 import { repoRoot } from "../cli/kvtest.js";
+import { longTest } from "../support/long-tests.js";
 
 test("the checkers can be bundled for browsers and check a history without Node", async () => {
   const { outputFiles } = await build({
@@ -39,7 +40,7 @@ test("the checkers can be bundled for browsers and check a history without Node"
   expect(JSON.parse(String(verdict))).toMatchObject({ status: "invalid", checker: "linearizable" });
 });
 
-test("the built package exports the checkers, the nemesis and the harness", async () => {
+longTest("the built package exports the checkers, the nemesis and the harness", async () => {
   const modules = await Promise.all(
     ["checker/index.js", "nemesis/index.js", "src/index.js"].map(
       (file) => import(join(repoRoot, "dist", file)) as Promise<object>,

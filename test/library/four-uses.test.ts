@@ -16,6 +16,7 @@ import {
   type Sweep,
   UsageError,
 } from "../../src/index.js";
+import { longTest } from "../support/long-tests.js";
 import "../../src/vitest.js";
 import { freshDir, kvtestHere } from "../cli/kvtest.js";
 
@@ -31,7 +32,7 @@ const RUN = {
 } as const;
 const STORE = { database: "reference", ...RUN } as const;
 
-test("a run has its results by name, and its directory gives the same ones", async () => {
+longTest("a run has its results by name, and its directory gives the same ones", async () => {
   const out = freshDir();
   const mine = { name: "mine", check: () => ({ status: "valid", because: "It holds." }) as const };
   const result = await runTest(
@@ -67,7 +68,7 @@ function writeSuite(): string {
   return file;
 }
 
-test("a suite is valid only if all its tests have run and passed", async () => {
+longTest("a suite is valid only if all its tests have run and passed", async () => {
   const file = writeSuite();
   const out = freshDir();
   const both = await runSuite(file, { out });
@@ -86,30 +87,33 @@ test("a run of the database of a suite warns of the fields that it ignores", asy
   expect(warnings).toEqual([expect.stringContaining("run.nemesis")]);
 });
 
-test("a sweep returns the values as they were given, and records a command with the same settings", async () => {
-  const sweep = { ...STORE, nemesis: ["partition", "kill"], trials: "n1 isolated" } as const;
-  const result = await runSweep(
-    { ...sweep, compare: { readQuorum: [1, 2] } },
-    { out: freshDir(), runs: 1, jobs: 1 },
-  );
+longTest(
+  "a sweep returns the values as they were given, and records a command with the same settings",
+  async () => {
+    const sweep = { ...STORE, nemesis: ["partition", "kill"], trials: "n1 isolated" } as const;
+    const result = await runSweep(
+      { ...sweep, compare: { readQuorum: [1, 2] } },
+      { out: freshDir(), runs: 1, jobs: 1 },
+    );
 
-  expect(result.settings.map(({ values, scores }) => [values, scores.fresh?.status])).toEqual([
-    [{ readQuorum: 1 }, "invalid"],
-    [{ readQuorum: 2 }, "valid"],
-  ]);
-  expect(result).toMatchObject({
-    status: "valid",
-    recommended: result.settings[1],
-    isGuaranteed: true,
-  });
-  expect((await inspectRun(result.settings[0]!.dirs[0])).scores.fresh?.count).toBe(
-    result.settings[0]!.scores.fresh?.count,
-  );
+    expect(result.settings.map(({ values, scores }) => [values, scores.fresh?.status])).toEqual([
+      [{ readQuorum: 1 }, "invalid"],
+      [{ readQuorum: 2 }, "valid"],
+    ]);
+    expect(result).toMatchObject({
+      status: "valid",
+      recommended: result.settings[1],
+      isGuaranteed: true,
+    });
+    expect((await inspectRun(result.settings[0]!.dirs[0])).scores.fresh?.count).toBe(
+      result.settings[0]!.scores.fresh?.count,
+    );
 
-  const { command } = JSON.parse(readFileSync(join(result.dir, "plan.json"), "utf8"));
-  const listed = await kvtestHere([...split(command).slice(2), "--list"]);
-  expect(listed.stdout.trim().split("\n")).toEqual(["read-quorum 1", "read-quorum 2"]);
-});
+    const { command } = JSON.parse(readFileSync(join(result.dir, "plan.json"), "utf8"));
+    const listed = await kvtestHere([...split(command).slice(2), "--list"]);
+    expect(listed.stdout.trim().split("\n")).toEqual(["read-quorum 1", "read-quorum 2"]);
+  },
+);
 
 test("a sweep from JavaScript is refused with all its mistakes", async () => {
   const compare = {

@@ -11,12 +11,13 @@ import {
   UsageError,
   workloads,
 } from "../../src/index.js";
+import { longTest } from "../support/long-tests.js";
 import "../../src/vitest.js";
 import { freshDir } from "../cli/kvtest.js";
 
 const SIMULATED = { database: "reference", simulate: true, timeLimit: "1s", seed: 1 } as const;
 
-test("a checker that throws makes the run unknown, and its stack trace is kept", async () => {
+longTest("a checker that throws makes the run unknown, and its stack trace is kept", async () => {
   const check = (): never => {
     throw new Error("oops");
   };
@@ -132,19 +133,22 @@ test("a run that is not awaited is a type error, and the matcher says what is mi
   await expect(running).resolves.toBeValid();
 });
 
-test("a failed test with code of its own shows its counterexample, and a command that repeats its seed", async () => {
-  const stale = {
-    ...SIMULATED,
-    readFrom: "any",
-    writeQuorum: 0,
-    nemesis: ["partition"],
-    checkers: [passing("mine")],
-  } as const;
-  const result = await runTest(stale, { out: freshDir() });
-  expect(() => expect(result).toBeValid()).toThrow(
-    /\|-read -> [^]*\nreproduce: KVTEST_SEED=1 npx vitest run$/,
-  );
-  onTestFinished(() => void vi.unstubAllEnvs());
-  vi.stubEnv("KVTEST_SEED", "7");
-  expect((await runTest(stale, { out: freshDir() })).config.seed).toBe(7);
-});
+longTest(
+  "a failed test with code of its own shows its counterexample, and a command that repeats its seed",
+  async () => {
+    const stale = {
+      ...SIMULATED,
+      readFrom: "any",
+      writeQuorum: 0,
+      nemesis: ["partition"],
+      checkers: [passing("mine")],
+    } as const;
+    const result = await runTest(stale, { out: freshDir() });
+    expect(() => expect(result).toBeValid()).toThrow(
+      /\|-read -> [^]*\nreproduce: KVTEST_SEED=1 npx vitest run$/,
+    );
+    onTestFinished(() => void vi.unstubAllEnvs());
+    vi.stubEnv("KVTEST_SEED", "7");
+    expect((await runTest(stale, { out: freshDir() })).config.seed).toBe(7);
+  },
+);

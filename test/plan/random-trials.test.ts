@@ -14,6 +14,7 @@ import { wait } from "../../src/plan/cast.js";
 import { play } from "../batch/play-reruns.js";
 import { freshDir, kvtestHere } from "../cli/kvtest.js";
 import { listWaits, planReference, toFailover, unfoldPlan } from "../config/plan-test.js";
+import { longTest } from "../support/long-tests.js";
 
 const RAFT = {
   mode: "raft",
@@ -56,7 +57,7 @@ async function planStore(definition: object, options: object, seed = 1): Promise
   );
 }
 
-test("faults last in relation to the failover time that was measured", async () => {
+longTest("faults last in relation to the failover time that was measured", async () => {
   for (const failoverMs of [1000, 20_000]) {
     const resolved = await planStore({}, { nemesis: "pause", timeLimit: failoverMs / 2 });
     const pauses = (await drawAll(resolved, failoverMs)).filter(({ name }) => name === "pause");
@@ -80,7 +81,7 @@ test("a leader that is not replaced is waited for once, and a fixed one never", 
   expect(await countWaits(await planStore({ leader: "n1" }, { nemesis: "kill" }))).toBe(0);
 });
 
-test("a long run has the situations that matter in a replicated log", async () => {
+longTest("a long run has the situations that matter in a replicated log", async () => {
   const trials = await drawAll(
     planReference({ ...RAFT, nemesis: `${RAFT.nemesis},remove`, timeLimit: 600 }, 1),
     200,
@@ -156,7 +157,7 @@ test("data is destroyed only in one minority, and a store in memory never loses 
   }
 });
 
-test("a run measures the failover time of its cluster", async () => {
+longTest("a run measures the failover time of its cluster", async () => {
   const measure = async (electionTimeout: string): Promise<number> => {
     const options = {
       ...RAFT,
@@ -172,7 +173,7 @@ test("a run measures the failover time of its cluster", async () => {
   expect(await measure("800..900")).toBeGreaterThan(700);
 });
 
-test("--like and --faults repeat the trials that a run has drawn", async () => {
+longTest("--like and --faults repeat the trials that a run has drawn", async () => {
   const dir = freshDir();
   const store = "--simulate --mode raft --nodes 3 --rate 50 --seed 1";
   const run = async (out: string, words: string) => {

@@ -14,6 +14,7 @@ import {
   toFailover,
   unfoldPlan,
 } from "../config/plan-test.js";
+import { longTest } from "../support/long-tests.js";
 import { shortenLists } from "../support/wording.js";
 import { planStore } from "./plan-store.js";
 
@@ -29,7 +30,7 @@ const listNames = (resolved: ResolvedTest, leader?: string): readonly string[] =
 const listUntested = (resolved: ResolvedTest): readonly string[] =>
   unfold(resolved).untested.map(({ what, why }) => `${what}: ${why}`);
 
-test("the seed varies the order and the timing of the trials, but not which there are", () => {
+longTest("the seed varies the order and the timing of the trials, but not which there are", () => {
   for (const options of [
     { nemesis: "partition", trials: "all" },
     { nemesis: "kill,pause", mode: "raft", trials: "all" },
@@ -182,11 +183,14 @@ test("a leader that only the baseline finds gets the trials of a leader, and wit
   ]);
 });
 
-test("every trial that a result names can be chosen, although only the baseline finds the leader", async () => {
-  for (const name of listNames(await planStore({}), "n2")) {
-    expect(listNames(await planStore({}, { trials: name }), "n2")).toContain(name);
-  }
-});
+longTest(
+  "every trial that a result names can be chosen, although only the baseline finds the leader",
+  async () => {
+    for (const name of listNames(await planStore({}), "n2")) {
+      expect(listNames(await planStore({}, { trials: name }), "n2")).toContain(name);
+    }
+  },
+);
 
 test("a store without elections gets no trial about them", async () => {
   const resolved = await planStore({});

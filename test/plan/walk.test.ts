@@ -10,6 +10,7 @@ import { runResolvedTest } from "../../src/harness/run-test.js";
 import { buildWalk } from "../../src/plan/walk.js";
 import { parseWalk } from "../../src/plan/walk-text.js";
 import { planReference } from "../config/plan-test.js";
+import { longTest } from "../support/long-tests.js";
 import { planStore } from "./plan-store.js";
 
 const arrange = (resolved: ResolvedTest, failoverMs = 1000) =>
@@ -135,7 +136,7 @@ const simulate = (options: object) =>
     },
   );
 
-test.each([
+longTest.each([
   ["elections among five nodes", { mode: "raft", nodes: 5 }],
   ["a fixed leader", { mode: "leader" }],
   ["no leader", { mode: "abd" }],

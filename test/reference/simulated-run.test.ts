@@ -9,7 +9,7 @@ import { runResolvedTest } from "../../src/harness/run-test.js";
 import type { JudgedHistory } from "../../src/run/result.js";
 import { freshDir, kvtest, kvtestHere } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
-import { longTest, oneIn } from "../support/long-tests.js";
+import { longTest } from "../support/long-tests.js";
 import { rounds } from "../support/rounds.js";
 
 const out = freshDir();
@@ -27,7 +27,7 @@ describe("the workload scan", () => {
   const simulateScans = (flags: object) =>
     simulateFlags({ workload: "scan", timeLimit: "2", seed: "1", ...flags });
 
-  oneIn(7).each([
+  longTest.each([
     { set: { isolation: "serializable" } },
     { set: { isolation: "repeatable-read" } },
     { set: { isolation: "snapshot-isolation" } },
@@ -41,7 +41,7 @@ describe("the workload scan", () => {
     expect([verdictOf(run, "isolation"), verdictOf(run, "converges")]).toEqual(["valid", "valid"]);
   });
 
-  longTest("tells repeatable read from serializable, which list-append cannot", async () => {
+  test("tells repeatable read from serializable, which list-append cannot", async () => {
     const flags = { set: { isolation: "repeatable-read" }, expect: "serializable" };
     expect((await simulateScans(flags)).verdict.because).toMatch(
       /not serializable: G(2|-single)[,.].* did not return /,
@@ -84,7 +84,7 @@ describe("a simulated run", () => {
     ["voters leave and join", "linearizable", { mode: "raft", nemesis: "remove" }],
     ["followers are promoted", "linearizable", { set: { failover: "manual" }, nemesis: "promote" }],
   ] as const) {
-    test(`is valid while ${what}`, async () => {
+    longTest(`is valid while ${what}`, async () => {
       const run = await simulateFlags({ ...flags, trials: "random", seed: "1" });
       const verdicts = ["converges", "tested", checkName].map((checker) => verdictOf(run, checker));
       expect(verdicts, run.verdict.because).toEqual(["valid", "valid", "valid"]);
@@ -92,22 +92,25 @@ describe("a simulated run", () => {
     });
   }
 
-  test("is invalid with reads from any node, and with quorums that do not overlap", async () => {
-    const common = { nemesis: "partition", seed: "1" };
-    const anywhere = await simulateFlags({ ...common, readFrom: "any", writeQuorum: "0" });
-    const quorum = await simulateFlags({
-      ...common,
-      mode: "quorum",
-      readQuorum: "1",
-      writeQuorum: "1",
-    });
-    expect([anywhere, quorum].map((run) => verdictOf(run, "linearizable"))).toEqual([
-      "invalid",
-      "invalid",
-    ]);
-  });
+  longTest(
+    "is invalid with reads from any node, and with quorums that do not overlap",
+    async () => {
+      const common = { nemesis: "partition", seed: "1" };
+      const anywhere = await simulateFlags({ ...common, readFrom: "any", writeQuorum: "0" });
+      const quorum = await simulateFlags({
+        ...common,
+        mode: "quorum",
+        readQuorum: "1",
+        writeQuorum: "1",
+      });
+      expect([anywhere, quorum].map((run) => verdictOf(run, "linearizable"))).toEqual([
+        "invalid",
+        "invalid",
+      ]);
+    },
+  );
 
-  test("distinguishes snapshot isolation from serializability", async () => {
+  longTest("distinguishes snapshot isolation from serializability", async () => {
     const flags = {
       workload: "list-append",
       expect: "serializable",
@@ -141,33 +144,36 @@ const run = (...flags: readonly string[]) =>
   kvtestHere(["run", "--simulate", "--time-limit", "2", "--out", out, "--json", ...flags]);
 
 describe("kvtest run --simulate", () => {
-  test("writes the same history for the same seed, byte for byte, and repeats its faults", async () => {
-    const flags = [
-      "--nemesis",
-      "partition,kill,pause,delay,packet,crash-loop,rolling",
-      "--nodes",
-      "3",
-      "--rate",
-      "50",
-    ];
-    const dirs: string[] = [];
-    for (const seed of ["11", "11", "12"]) {
-      const ended = await run(...flags, "--seed", seed);
-      dirs.push((JSON.parse(ended.stdout) as RunVerdict & { readonly dir: string }).dir);
-    }
-    // The repetition has a process of its own, so that it shares no state with the others.
-    const again = await kvtest(["run", "--like", dirs[0]!, "--out", out, "--json"]);
-    dirs.push((JSON.parse(again.stdout) as RunVerdict & { readonly dir: string }).dir);
-    const [first, second, other, replayed] = dirs.map((dir) =>
-      readFileSync(join(dir, RUN_FILES.history), "utf8"),
-    );
-    expect(first?.split("\n").length).toBeGreaterThan(1000);
-    expect(second).toBe(first);
-    // Only the first run had a plan that could leave trials out.
-    const dropPlan = (text = "") => text.replaceAll(/.*"f":"(start|left-out)".*/g, "");
-    expect(dropPlan(replayed)).toBe(dropPlan(first));
-    expect(other).not.toBe(first);
-  });
+  longTest(
+    "writes the same history for the same seed, byte for byte, and repeats its faults",
+    async () => {
+      const flags = [
+        "--nemesis",
+        "partition,kill,pause,delay,packet,crash-loop,rolling",
+        "--nodes",
+        "3",
+        "--rate",
+        "50",
+      ];
+      const dirs: string[] = [];
+      for (const seed of ["11", "11", "12"]) {
+        const ended = await run(...flags, "--seed", seed);
+        dirs.push((JSON.parse(ended.stdout) as RunVerdict & { readonly dir: string }).dir);
+      }
+      // The repetition has a process of its own, so that it shares no state with the others.
+      const again = await kvtest(["run", "--like", dirs[0]!, "--out", out, "--json"]);
+      dirs.push((JSON.parse(again.stdout) as RunVerdict & { readonly dir: string }).dir);
+      const [first, second, other, replayed] = dirs.map((dir) =>
+        readFileSync(join(dir, RUN_FILES.history), "utf8"),
+      );
+      expect(first?.split("\n").length).toBeGreaterThan(1000);
+      expect(second).toBe(first);
+      // Only the first run had a plan that could leave trials out.
+      const dropPlan = (text = "") => text.replaceAll(/.*"f":"(start|left-out)".*/g, "");
+      expect(dropPlan(replayed)).toBe(dropPlan(first));
+      expect(other).not.toBe(first);
+    },
+  );
 
   test("reports all unsupported options before the start", async () => {
     const refused = await run("--nemesis", "clock,damage", "--seed", "1");

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import { groupCuts } from "../../src/diagnosis/cuts.js";
 import { drawCut } from "../../src/report/reach.js";
+import { longTest } from "../support/long-tests.js";
 
 /** `ab` is the link from a to b. */
 const group = (links: string) =>
@@ -25,23 +26,26 @@ test("a cut in both directions is shown once, from its smaller side", () => {
   ]);
 });
 
-test("for every partition of four nodes, the crossed arrows are exactly the links that were cut", () => {
-  const all = "ab ac ad ba bc bd ca cb cd da db dc".split(" ");
+longTest(
+  "for every partition of four nodes, the crossed arrows are exactly the links that were cut",
+  () => {
+    const all = "ab ac ad ba bc bd ca cb cd da db dc".split(" ");
 
-  for (let subset = 1; subset < 2 ** all.length; subset++) {
-    const links = all.filter((_, i) => (subset >> i) % 2 === 1);
-    const arrows = group(links.join(" ")).flatMap(({ left, right, canSend, canReceive }) =>
-      left.flatMap((a) =>
-        right.flatMap((b) => [
-          { link: a + b, isOpen: canSend },
-          { link: b + a, isOpen: canReceive },
-        ]),
-      ),
-    );
-    const list = (isOpen: boolean): string[] =>
-      arrows.flatMap((arrow) => (arrow.isOpen === isOpen ? arrow.link : []));
+    for (let subset = 1; subset < 2 ** all.length; subset++) {
+      const links = all.filter((_, i) => (subset >> i) % 2 === 1);
+      const arrows = group(links.join(" ")).flatMap(({ left, right, canSend, canReceive }) =>
+        left.flatMap((a) =>
+          right.flatMap((b) => [
+            { link: a + b, isOpen: canSend },
+            { link: b + a, isOpen: canReceive },
+          ]),
+        ),
+      );
+      const list = (isOpen: boolean): string[] =>
+        arrows.flatMap((arrow) => (arrow.isOpen === isOpen ? arrow.link : []));
 
-    expect([...new Set(list(false))].sort()).toEqual(links);
-    expect(list(true).filter((link) => links.includes(link))).toEqual([]);
-  }
-});
+      expect([...new Set(list(false))].sort()).toEqual(links);
+      expect(list(true).filter((link) => links.includes(link))).toEqual([]);
+    }
+  },
+);

@@ -16,6 +16,7 @@ import { findCentre } from "../../src/run/find-leader.js";
 import type { Invocation } from "../../src/workload/generator.js";
 import { planReference } from "../config/plan-test.js";
 import { simulateEvents } from "../reference/simulate.js";
+import { longTest } from "../support/long-tests.js";
 import { expectStatus } from "../support/wording.js";
 import { runService } from "./virtual-service.js";
 
@@ -83,13 +84,16 @@ test("a quick store gets the rate of the test", async () => {
   expect(record.baseline?.services).toHaveLength(6);
 });
 
-test("a store at which requests queue up gets less load than it sustained, unless a limit is about that load", async () => {
-  const { verdict, record } = await runStore(createQueue());
-  expect(verdict).toMatch(/^valid/);
-  expect(record.baseline?.rate).toBeGreaterThan(15);
-  expect(record.load?.rate).toBeLessThan(17);
-  expect((await runStore(createQueue(), { expect: "p99 < 10s" })).record.load?.rate).toBe(200);
-});
+longTest(
+  "a store at which requests queue up gets less load than it sustained, unless a limit is about that load",
+  async () => {
+    const { verdict, record } = await runStore(createQueue());
+    expect(verdict).toMatch(/^valid/);
+    expect(record.baseline?.rate).toBeGreaterThan(15);
+    expect(record.load?.rate).toBeLessThan(17);
+    expect((await runStore(createQueue(), { expect: "p99 < 10s" })).record.load?.rate).toBe(200);
+  },
+);
 
 test.each(["n2 down, n3 isolated", "no fault", "misses many writes", "long partition of n1"])(
   "a store whose queue is longer than the timeout of its clients gets less load, and passes the trials %s",
@@ -263,8 +267,11 @@ async function findRateWithPool(threads: number) {
   return readRunRecord((await readRun(dir)).history)!.load?.rate;
 }
 
-test("a slow store gets no more load than its threads can take, although ten clients never wait", async () => {
-  // Twenty threads serve 100 requests a second.
-  expect(await findRateWithPool(20)).toBe(80);
-  expect(await findRateWithPool(1000)).toBe(200);
-});
+longTest(
+  "a slow store gets no more load than its threads can take, although ten clients never wait",
+  async () => {
+    // Twenty threads serve 100 requests a second.
+    expect(await findRateWithPool(20)).toBe(80);
+    expect(await findRateWithPool(1000)).toBe(200);
+  },
+);

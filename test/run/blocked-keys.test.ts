@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { SweepSummary } from "../../src/batch/sweep/summary.js";
 import { freshDir, kvtestHere } from "../cli/kvtest.js";
-import { oneIn } from "../support/long-tests.js";
+import { longTest } from "../support/long-tests.js";
 
 const RING = "--simulate --mode quorum --nodes 5 --set replicas=3 --rate 100 --seed 2";
 
@@ -21,23 +21,26 @@ async function runWithoutNode(writeQuorum: number) {
   return { dir, exitCode, text: stdout.replaceAll(/\s+/g, " ") };
 }
 
-test("keys that take no write miss a limit on outages, although other keys are served", async () => {
-  const { exitCode, text } = await runWithoutNode(3);
+longTest(
+  "keys that take no write miss a limit on outages, although other keys are served",
+  async () => {
+    const { exitCode, text } = await runWithoutNode(3);
 
-  expect(exitCode).toBe(1);
-  expect(text.match(/outage of writes[^,]*|writes of some keys stop/g)).toMatchInlineSnapshot(`
+    expect(exitCode).toBe(1);
+    expect(text.match(/outage of writes[^,]*|writes of some keys stop/g)).toMatchInlineSnapshot(`
     [
       "outage of writes of some keys: 6.42 s",
       "writes of some keys stop",
     ]
   `);
-});
+  },
+);
 
 test("the same limit holds if every key keeps its quorum", async () => {
   expect(await runWithoutNode(2)).toMatchObject({ exitCode: 0 });
 });
 
-test("keys that are redirected to a dead node miss the limit too", async () => {
+longTest("keys that are redirected to a dead node miss the limit too", async () => {
   const { dir } = await runWithoutNode(3);
   const file = join(dir, "runs/latest/history.jsonl");
   const events = readFileSync(file, "utf8")
@@ -52,7 +55,7 @@ test("keys that are redirected to a dead node miss the limit too", async () => {
   expect(await kvtestHere(["check", "runs/latest"], dir)).toMatchObject({ exitCode: 1 });
 });
 
-oneIn(2).each([["--read-quorum 2 --write-quorum 2,3"], ["--read-quorum 2,3 --write-quorum 2"]])(
+longTest.each([["--read-quorum 2 --write-quorum 2,3"], ["--read-quorum 2,3 --write-quorum 2"]])(
   "of %s, only the smaller quorum survives the loss of a node",
   async (quorums) => {
     const args = `sweep ${RING} ${quorums} --runs 1 --jobs 1 --json --nemesis kill`.split(" ");

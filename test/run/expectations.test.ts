@@ -6,6 +6,7 @@ import { describeTrialService } from "../../checker/run/performance-text.js";
 import { listTrials } from "../../checker/run/run-record.js";
 import { runResolvedTest } from "../../src/harness/run-test.js";
 import { planReference } from "../config/plan-test.js";
+import { longTest } from "../support/long-tests.js";
 
 const simulate = (options: Parameters<typeof planReference>[0]) =>
   runResolvedTest(
@@ -31,17 +32,20 @@ test.each([
   expect([verdict.status, verdict.because]).toEqual(["invalid", expect.stringMatching(words)]);
 });
 
-test("a workload is judged by its own check, unless the user expects something else", async () => {
-  const weak = {
-    workload: "counter",
-    set: { isolation: "read-committed" },
-    rate: 1000,
-    timeLimit: 1,
-    replicationDelay: "5..20",
-  };
-  expect((await simulate(weak)).verdict.status).toBe("invalid");
-  expect((await simulate({ ...weak, expect: "converges" })).verdict.status).toBe("valid");
-});
+longTest(
+  "a workload is judged by its own check, unless the user expects something else",
+  async () => {
+    const weak = {
+      workload: "counter",
+      set: { isolation: "read-committed" },
+      rate: 1000,
+      timeLimit: 1,
+      replicationDelay: "5..20",
+    };
+    expect((await simulate(weak)).verdict.status).toBe("invalid");
+    expect((await simulate({ ...weak, expect: "converges" })).verdict.status).toBe("valid");
+  },
+);
 
 test("in every trial at an ordinary rate, every node gets writes of keys that nothing overwrites", async () => {
   const { history } = await simulate({

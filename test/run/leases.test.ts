@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { Time } from "../../nemesis/time.js";
 import { type DatabaseClient, DefiniteError } from "../../src/database/definition.js";
-import { oneIn } from "../support/long-tests.js";
+import { longTest, oneIn } from "../support/long-tests.js";
 import { expectStatus } from "../support/wording.js";
 import { type Library, runService, sleep } from "./virtual-service.js";
 
@@ -85,7 +85,7 @@ function createLockLibrary(bug?: LibraryBug | ServerBug) {
 const CLIENT_TRIALS = { nemesis: "partition,delay", trials: "client" };
 const LOCK = { workload: "lock", ...CLIENT_TRIALS };
 
-oneIn(2).each(["1", "2"])(
+longTest.each(["1", "2"])(
   "a correct lock library passes all trials of single clients (seed %s)",
   async (seed) => {
     expect(await runLibrary(createLockLibrary(), { ...LOCK, seed })).toMatch(
@@ -94,7 +94,7 @@ oneIn(2).each(["1", "2"])(
   },
 );
 
-test("a correct lock library passes drawn faults of single clients", async () => {
+longTest("a correct lock library passes drawn faults of single clients", async () => {
   const drawn = {
     workload: "lock",
     nemesis: "partition,delay",
@@ -104,7 +104,7 @@ test("a correct lock library passes drawn faults of single clients", async () =>
   expect(await runLibrary(createLockLibrary(), drawn)).toMatch(/^valid/);
 });
 
-oneIn(3).each<[LibraryBug | ServerBug, RegExp]>([
+longTest.each<[LibraryBug | ServerBug, RegExp]>([
   [
     "waits for a renewal that hangs",
     /\d{4} ms later its library had not yet reported.* partition .*\(client 0 hit\)/,
@@ -195,7 +195,7 @@ function createLockService(bug?: ServerBug) {
   });
 }
 
-oneIn(3).each<[ServerBug | undefined, RegExp]>([
+longTest.each<[ServerBug | undefined, RegExp]>([
   [undefined, /^valid: each lock had one holder/],
   [
     "renews the lease of another",

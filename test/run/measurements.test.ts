@@ -62,19 +62,22 @@ test("it also does without a rate, but then nothing is due", async () => {
   expect(write.unsent).toBeNull();
 });
 
-test("while writes are blocked, reads keep their rate and the writes that were due are counted", async () => {
-  const { read, write, stdout } = await simulate("--rate 500", ...OUTAGE);
-  for (const period of [read.duringFaults, read.outsideFaults]) {
-    expectWithinTenth(period?.throughput, 300);
-  }
-  expectWithinTenth(write.ok + write.fail + write.info + write.unsent!, 6 * 200);
-  expect(write.duringFaults?.latency?.p50).toMatchObject({ isLowerBound: true });
-  expect(write.latency?.p95).toMatchObject({ isLowerBound: true });
-  expect(stdout).toContain("Writes were unavailable for 3.0");
-  expect(stdout).toMatch(/not sent +[\d,]+ operations found no free client/);
-});
+longTest(
+  "while writes are blocked, reads keep their rate and the writes that were due are counted",
+  async () => {
+    const { read, write, stdout } = await simulate("--rate 500", ...OUTAGE);
+    for (const period of [read.duringFaults, read.outsideFaults]) {
+      expectWithinTenth(period?.throughput, 300);
+    }
+    expectWithinTenth(write.ok + write.fail + write.info + write.unsent!, 6 * 200);
+    expect(write.duringFaults?.latency?.p50).toMatchObject({ isLowerBound: true });
+    expect(write.latency?.p95).toMatchObject({ isLowerBound: true });
+    expect(stdout).toContain("Writes were unavailable for 3.0");
+    expect(stdout).toMatch(/not sent +[\d,]+ operations found no free client/);
+  },
+);
 
-test("writes that take five times as long as their interval are still sent", async () => {
+longTest("writes that take five times as long as their interval are still sent", async () => {
   const { write } = await simulate("--nodes 3 --time-limit 4 --replication-delay 90..110");
   expect(write.unsent).toBeLessThan(0.1 * write.ok);
 });
@@ -98,7 +101,7 @@ async function listAvailable(options: string, trials: string): Promise<readonly 
   return rows.toSorted().map((row) => row.split(/ {2,}/).at(-1)!.replaceAll("\u00a0", " "));
 }
 
-oneIn(4).each([
+longTest.each([
   [1, 3, "writes stop", "writes stop"],
   [1, 1, "yes", "yes"],
   [2, 2, "reads and writes stop", "yes"],
@@ -114,20 +117,23 @@ oneIn(4).each([
   },
 );
 
-test("Raft needs an election without its leader, nothing without a follower, and stops without its majority", async () => {
-  const trials = "leader down,leader isolated,majority lost,one follower down";
-  const [down, isolated, ...others] = await listAvailable(
-    "--mode raft --set election-timeout=300..600",
-    trials,
-  );
-  expect(others).toEqual(["reads and writes stop", "yes"]);
-  for (const text of [down, isolated]) {
-    const ms = Number(/^after (\d+) ms$/.exec(text!)?.[1]);
-    // The last heartbeat came before the fault, and clients need a moment to find the new leader.
-    expect(ms, text).toBeGreaterThan(250);
-    expect(ms, text).toBeLessThan(750);
-  }
-});
+longTest(
+  "Raft needs an election without its leader, nothing without a follower, and stops without its majority",
+  async () => {
+    const trials = "leader down,leader isolated,majority lost,one follower down";
+    const [down, isolated, ...others] = await listAvailable(
+      "--mode raft --set election-timeout=300..600",
+      trials,
+    );
+    expect(others).toEqual(["reads and writes stop", "yes"]);
+    for (const text of [down, isolated]) {
+      const ms = Number(/^after (\d+) ms$/.exec(text!)?.[1]);
+      // The last heartbeat came before the fault, and clients need a moment to find the new leader.
+      expect(ms, text).toBeGreaterThan(250);
+      expect(ms, text).toBeLessThan(750);
+    }
+  },
+);
 
 longTest("a walk has no load, so it says nothing about availability", async () => {
   const { stdout } = await simulate(
@@ -193,7 +199,7 @@ test("a store that is always slow stays available while a follower is down for t
 
 // The medians of the order statistics of five delays. With few keys, a later write of the same key
 // would often overtake.
-oneIn(5).each([
+longTest.each([
   [1, 129],
   [2, 314],
   [3, 500],
@@ -212,15 +218,18 @@ oneIn(5).each([
   },
 );
 
-test("with all followers in the quorum, reads from them are inversions but never stale", async () => {
-  const { fresh } = await simulate(
-    "--nodes 3 --write-quorum 2 --read-from any --replication-delay 0..300 --time-limit 3",
-  );
-  expect(fresh?.stale).toBe(0);
-  expect(fresh?.inversions).toBeGreaterThan(10);
-});
+longTest(
+  "with all followers in the quorum, reads from them are inversions but never stale",
+  async () => {
+    const { fresh } = await simulate(
+      "--nodes 3 --write-quorum 2 --read-from any --replication-delay 0..300 --time-limit 3",
+    );
+    expect(fresh?.stale).toBe(0);
+    expect(fresh?.inversions).toBeGreaterThan(10);
+  },
+);
 
-test("the first election of a healthy cluster is no outage", async () => {
+longTest("the first election of a healthy cluster is no outage", async () => {
   const { read, write } = await simulate("--mode raft --time-limit 10 --rate 100");
   for (const figures of [read, write]) {
     expect(figures.availability).toBe(1);
@@ -229,7 +238,7 @@ test("the first election of a healthy cluster is no outage", async () => {
   }
 });
 
-test("after all nodes were killed, the time to recover is that of an election", async () => {
+longTest("after all nodes were killed, the time to recover is that of an election", async () => {
   const run = "--mode raft --nodes 3 --rate 100 --time-limit 5 --faults".split(" ");
   const recover = async (limit: string) =>
     (

@@ -9,6 +9,7 @@ import type { Trial } from "../../src/core/trial.js";
 import type { DatabaseClient } from "../../src/database/definition.js";
 import { listTableCells } from "../../src/diagnosis/trial-table.js";
 import { wait } from "../../src/plan/cast.js";
+import { longTest } from "../support/long-tests.js";
 import { hideNumbers } from "../support/wording.js";
 import { type Library, runService, sleep } from "./virtual-service.js";
 
@@ -92,17 +93,19 @@ function createWatchedStore(forgets: boolean) {
   });
 }
 
-test("the keys of the watch workload are read back after every trial, if the client can read", async () => {
-  expect((await run(createWatchedStore(false), "watch")).column("lost writes")).toEqual([
-    "none",
-    "none",
-    "none",
-  ]);
-  expect((await run(createWatchedStore(true), "watch")).column("lost writes").slice(0, 2)).toEqual([
-    "none",
-    "8",
-  ]);
-});
+longTest(
+  "the keys of the watch workload are read back after every trial, if the client can read",
+  async () => {
+    expect((await run(createWatchedStore(false), "watch")).column("lost writes")).toEqual([
+      "none",
+      "none",
+      "none",
+    ]);
+    expect(
+      (await run(createWatchedStore(true), "watch")).column("lost writes").slice(0, 2),
+    ).toEqual(["none", "8"]);
+  },
+);
 
 /** With `drops`, it forgets the jobs that it acknowledges during one second of the second trial. */
 function createJobQueue(drops: boolean) {
@@ -122,12 +125,15 @@ function createJobQueue(drops: boolean) {
   });
 }
 
-test("lost jobs are in the row of their trial, although a queue cannot be read between the trials", async () => {
-  expect((await run(createJobQueue(false), "jobs")).column("lost writes")).toEqual([
-    "none",
-    "none",
-    "none",
-  ]);
-  const { column, verdict } = await run(createJobQueue(true), "jobs");
-  expect(column("lost writes")).toEqual(["none", `${verdict.lostWrites?.count}`, "none"]);
-});
+longTest(
+  "lost jobs are in the row of their trial, although a queue cannot be read between the trials",
+  async () => {
+    expect((await run(createJobQueue(false), "jobs")).column("lost writes")).toEqual([
+      "none",
+      "none",
+      "none",
+    ]);
+    const { column, verdict } = await run(createJobQueue(true), "jobs");
+    expect(column("lost writes")).toEqual(["none", `${verdict.lostWrites?.count}`, "none"]);
+  },
+);

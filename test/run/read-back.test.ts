@@ -11,7 +11,7 @@ import { runResolvedTest } from "../../src/harness/run-test.js";
 import { wait } from "../../src/plan/cast.js";
 import { freshDir } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
-import { oneIn } from "../support/long-tests.js";
+import { longTest, oneIn } from "../support/long-tests.js";
 import { runService, sleep } from "./virtual-service.js";
 
 const CALM: Trial = { name: "calm", actions: [wait(1000)] };
@@ -42,7 +42,7 @@ async function run(options: object, failFast = false) {
 
 const WORKLOADS = ["set", "counter", "list-append", "total-queue", "bank", "register"];
 
-oneIn(5).each(WORKLOADS)(
+longTest.each(WORKLOADS)(
   "a correct store keeps the writes of %s in every trial",
   async (workload) => {
     const { column, verdict } = await run({ mode: "raft", workload });
@@ -57,7 +57,7 @@ oneIn(5).each(WORKLOADS)(
   },
 );
 
-oneIn(4).each(["set", "set-full", "list-append", "total-queue"])(
+longTest.each(["set", "set-full", "list-append", "total-queue"])(
   "lost writes of %s are in the row of their trial, and the total is the same",
   async (workload) => {
     const { verdict, column } = await run({ ...LOSSY, workload });
@@ -95,12 +95,12 @@ test("writes that no replica shows yet are waited for, and not counted as lost",
   expect([verdict.status, verdict.lostWrites?.count], verdict.because).toEqual(["valid", 0]);
 });
 
-test("the checker of a workload says up to which trial its property held", async () => {
+longTest("the checker of a workload says up to which trial its property held", async () => {
   const { column, verdict } = await run({ ...LOSSY, workload: "set", expect: "set" });
   expect([verdict.status, ...column("set").slice(0, 2)]).toEqual(["invalid", "yes", "no"]);
 });
 
-oneIn(2).each(["set", "register"])(
+longTest.each(["set", "register"])(
   "--fail-fast begins no trial after the one that proves a violation of %s",
   async (workload) => {
     const options = { ...LOSSY, workload, expect: workload === "set" ? "set" : "linearizable" };
@@ -113,10 +113,13 @@ oneIn(2).each(["set", "register"])(
   },
 );
 
-test("--fail-fast does not take a queue that was not drained yet for one that lost its elements", async () => {
-  const { verdict, column } = await run({ mode: "raft", workload: "total-queue" }, true);
-  expect([verdict.status, column("trial")]).toEqual(["valid", TRIALS.map(({ name }) => name)]);
-});
+longTest(
+  "--fail-fast does not take a queue that was not drained yet for one that lost its elements",
+  async () => {
+    const { verdict, column } = await run({ mode: "raft", workload: "total-queue" }, true);
+    expect([verdict.status, column("trial")]).toEqual(["valid", TRIALS.map(({ name }) => name)]);
+  },
+);
 
 oneIn(4).each([
   "bank",
@@ -131,7 +134,7 @@ oneIn(4).each([
   expect(verdict.status, verdict.because).toBe("valid");
 });
 
-test("old data that one trial destroys is counted for the trials that wrote it", async () => {
+longTest("old data that one trial destroys is counted for the trials that wrote it", async () => {
   const data = new Map<string, Json>();
   let writes = 0;
   const write = (key: string, value: Json): void => {
@@ -160,63 +163,69 @@ test("the lost additions of a counter are counted, but no trial is said to have 
   expect(new Set(column("lost writes"))).toEqual(new Set(["?"]));
 });
 
-test("replicas that have diverged are waited for only once, and lost writes are still counted", async () => {
-  const store = { mode: "quorum", set: { "read-repair": "off" }, expect: "converges" };
-  const resolved = planReference({
-    ...store,
-    simulate: true,
-    nodes: 3,
-    rate: 50,
-    trials: "one node down",
-  });
-  const { history, verdict } = await runResolvedTest(resolved, { out: null });
-  const [first, ...later] = readRunRecord(history)!.waits.filter(
-    ({ outcome }) => outcome !== "agreed",
-  );
+longTest(
+  "replicas that have diverged are waited for only once, and lost writes are still counted",
+  async () => {
+    const store = { mode: "quorum", set: { "read-repair": "off" }, expect: "converges" };
+    const resolved = planReference({
+      ...store,
+      simulate: true,
+      nodes: 3,
+      rate: 50,
+      trials: "one node down",
+    });
+    const { history, verdict } = await runResolvedTest(resolved, { out: null });
+    const [first, ...later] = readRunRecord(history)!.waits.filter(
+      ({ outcome }) => outcome !== "agreed",
+    );
 
-  expect([verdict.status, verdict.lostWrites?.count]).toEqual(["invalid", 0]);
-  expect(first!.waitedMs).toBeGreaterThanOrEqual(60_000);
-  expect(later.length).toBeGreaterThan(1);
-  expect(later.reduce((ms, { waitedMs }) => ms + waitedMs, 0)).toBeLessThan(5000);
-});
+    expect([verdict.status, verdict.lostWrites?.count]).toEqual(["invalid", 0]);
+    expect(first!.waitedMs).toBeGreaterThanOrEqual(60_000);
+    expect(later.length).toBeGreaterThan(1);
+    expect(later.reduce((ms, { waitedMs }) => ms + waitedMs, 0)).toBeLessThan(5000);
+  },
+);
 
-test("lost writes are counted even if reading the diverged nodes takes over half a minute", async () => {
-  // For the first 900 ms, n2 gets no writes, and nothing repairs that.
-  const data = new Map<string, Json>();
-  let isTrial = false;
-  let isFinal = false;
-  let firstMs = Infinity;
-  const { verdict } = await runService(
-    ({ time, node, call }) => ({
-      async read(key) {
-        if (isFinal) await sleep(time, 800);
-        return call(() => data.get(node + key) ?? null);
+longTest(
+  "lost writes are counted even if reading the diverged nodes takes over half a minute",
+  async () => {
+    // For the first 900 ms, n2 gets no writes, and nothing repairs that.
+    const data = new Map<string, Json>();
+    let isTrial = false;
+    let isFinal = false;
+    let firstMs = Infinity;
+    const { verdict } = await runService(
+      ({ time, node, call }) => ({
+        async read(key) {
+          if (isFinal) await sleep(time, 800);
+          return call(() => data.get(node + key) ?? null);
+        },
+        write: (key, value) =>
+          call(() => {
+            if (isTrial) firstMs = Math.min(firstMs, time.nowMs());
+            data.set(`n1${key}`, value);
+            const sinceMs = time.nowMs() - firstMs;
+            if (sinceMs < 0 || sinceMs > 900) data.set(`n2${key}`, value);
+          }),
+      }),
+      {
+        nodes: 2,
+        rate: 500,
+        workload: "unique-register",
+        expect: "converges",
+        set: { "workload.keys": 1000 },
       },
-      write: (key, value) =>
-        call(() => {
-          if (isTrial) firstMs = Math.min(firstMs, time.nowMs());
-          data.set(`n1${key}`, value);
-          const sinceMs = time.nowMs() - firstMs;
-          if (sinceMs < 0 || sinceMs > 900) data.set(`n2${key}`, value);
-        }),
-    }),
-    {
-      nodes: 2,
-      rate: 500,
-      workload: "unique-register",
-      expect: "converges",
-      set: { "workload.keys": 1000 },
-    },
-    {
-      trials: [CALM, CALM],
-      observer: {
-        phase(name) {
-          isTrial = name === "run";
-          isFinal = name === "final";
+      {
+        trials: [CALM, CALM],
+        observer: {
+          phase(name) {
+            isTrial = name === "run";
+            isFinal = name === "final";
+          },
         },
       },
-    },
-  );
+    );
 
-  expect([verdict.status, verdict.lostWrites?.count]).toEqual(["invalid", 0]);
-});
+    expect([verdict.status, verdict.lostWrites?.count]).toEqual(["invalid", 0]);
+  },
+);

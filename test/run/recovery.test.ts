@@ -5,7 +5,7 @@ import type { Json } from "../../checker/base/json.js";
 import type { Trial } from "../../src/core/trial.js";
 import { type DatabaseClient, DefiniteError } from "../../src/database/database-client.js";
 import { wait } from "../../src/plan/cast.js";
-import { oneIn } from "../support/long-tests.js";
+import { longTest } from "../support/long-tests.js";
 import { createLyingStore } from "./lying-store.js";
 import { type Library, runService } from "./virtual-service.js";
 
@@ -58,7 +58,7 @@ const KINDS = [
   ["lock", "renew", "renew"],
 ];
 
-oneIn(5).each(KINDS)(
+longTest.each(KINDS)(
   "%s: a store that stops serving %s is invalid, after minutes",
   async (workload, kind, name) => {
     const { summary, notes } = await judge(workload, (f, seconds) => f === kind && seconds > 4);
@@ -67,7 +67,7 @@ oneIn(5).each(KINDS)(
   },
 );
 
-oneIn(5).each(KINDS)(
+longTest.each(KINDS)(
   "%s: a store that serves %s again after two minutes is valid",
   async (workload, kind) => {
     const { summary } = await judge(
@@ -78,7 +78,7 @@ oneIn(5).each(KINDS)(
   },
 );
 
-test.each([
+longTest.each([
   ["scan", "delete"],
   ["lock", "renew"],
 ])("%s: a store that never serves %s is unknown", async (workload, kind) => {
@@ -86,7 +86,7 @@ test.each([
   expect(summary).toMatch(new RegExp(`^unknown: .*no ${kind} was answered`));
 });
 
-oneIn(3).each(["list-append", "set", "total-queue"])(
+longTest.each(["list-append", "set", "total-queue"])(
   "%s: a livelock that begins in the read-back is invalid",
   async (workload) => {
     const { summary } = await judge(workload, (_, __, phase) => phase === "final");

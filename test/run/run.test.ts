@@ -3,6 +3,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { runTest } from "../../src/library/run.js";
 import { freshDir, kvtestHere } from "../cli/kvtest.js";
+import { longTest } from "../support/long-tests.js";
 
 test("all invalid flags are reported, with exit code 254 and without a run directory", async () => {
   const out = join(freshDir(), "runs");
@@ -51,7 +52,7 @@ test("an invalid history is reported with its lines and exit code 254", async ()
   expect((await kvtestHere(["check", join(dir, "empty")])).exitCode).toBe(254);
 });
 
-test("kvtest report --list lists the newest run first", async () => {
+longTest("kvtest report --list lists the newest run first", async () => {
   const out = freshDir();
   expect((await kvtestHere(["report", "--list", out])).stdout).toContain("no runs");
   for (const seed of ["1", "2"]) {

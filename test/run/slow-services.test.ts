@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { type DatabaseClient, DefiniteError } from "../../src/index.js";
-import { oneIn } from "../support/long-tests.js";
+import { longTest } from "../support/long-tests.js";
 import { createLyingStore } from "./lying-store.js";
 import { type Library, runService } from "./virtual-service.js";
 
@@ -35,7 +35,7 @@ async function judge(
   return (await runService(client, options, { observer })).verdict;
 }
 
-oneIn(4).each([
+longTest.each([
   ["read", 4],
   ["cas", 4],
   ["delete", 4],
@@ -57,7 +57,7 @@ test("the summary names a service that was slow although the cluster had no outa
   );
 });
 
-oneIn(2).each([
+longTest.each([
   // After a trial, probes decide. Within it, the conflicts may be due to other clients.
   ["cas", 4, "invalid"],
   ["cas", 15, "unknown"],

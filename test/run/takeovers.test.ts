@@ -14,7 +14,7 @@ import { runResolvedTest } from "../../src/harness/run-test.js";
 import { PROBE_KEYS } from "../../src/run/prober.js";
 import { planReference } from "../config/plan-test.js";
 import { type SimulationSettings, simulateEvents } from "../reference/simulate.js";
-import { oneIn } from "../support/long-tests.js";
+import { longTest } from "../support/long-tests.js";
 
 const NODES = ["n1", "n2", "n3"];
 const findOwner = (key: string): string => NODES[key.charCodeAt(key.length - 1) % NODES.length]!;
@@ -123,7 +123,7 @@ async function runShards(
   return { history, titles, verdict: `${verdict.status}: ${verdict.because}` };
 }
 
-test.each([false, true])(
+longTest.each([false, true])(
   "exactly the keys of the absent owner are taken over, at the true time (redirects: %s)",
   async (redirects) => {
     const { history, verdict } = await runShards({ takeoverMs: () => 6000, redirects });
@@ -143,7 +143,7 @@ test.each([false, true])(
   },
 );
 
-oneIn(3).each([
+longTest.each([
   [false, 60],
   [true, 60],
   [false, 5],
@@ -156,38 +156,44 @@ oneIn(3).each([
   expect(verdict).toMatch(/^invalid/);
 });
 
-test("keys that stay blocked twice are no pass, unless the definition says that they do", async () => {
-  const never = { takeoverMs: () => Infinity, redirects: true };
-  const { history, verdict } = await runShards(never);
-  expect(verdict).toMatch(
-    /^unknown: .*[56] of 16 keys that kvtest tried were still blocked after n1 had been cut off for 1[89]/,
-  );
-  expect(listTrials(history).map(({ name }) => name)).toEqual([
-    "leader isolated",
-    "leader isolated",
-  ]);
+longTest(
+  "keys that stay blocked twice are no pass, unless the definition says that they do",
+  async () => {
+    const never = { takeoverMs: () => Infinity, redirects: true };
+    const { history, verdict } = await runShards(never);
+    expect(verdict).toMatch(
+      /^unknown: .*[56] of 16 keys that kvtest tried were still blocked after n1 had been cut off for 1[89]/,
+    );
+    expect(listTrials(history).map(({ name }) => name)).toEqual([
+      "leader isolated",
+      "leader isolated",
+    ]);
 
-  // Both sides were asked, but only the owner has ever acknowledged a key.
-  expect(countSituations(history)!.situations.find(({ id }) => id === "conflict")!.count).toBe(0);
-  expect((await runShards(never, { failoverMs: null })).verdict).toMatch(/^valid/);
-});
+    // Both sides were asked, but only the owner has ever acknowledged a key.
+    expect(countSituations(history)!.situations.find(({ id }) => id === "conflict")!.count).toBe(0);
+    expect((await runShards(never, { failoverMs: null })).verdict).toMatch(/^valid/);
+  },
+);
 
-test("an overdue first takeover is given up early, and a slow one succeeds at the second try", async () => {
-  const { history, verdict } = await runShards({ takeoverMs: () => 15_000 });
-  const [first, second] = listOutages(history);
+longTest(
+  "an overdue first takeover is given up early, and a slow one succeeds at the second try",
+  async () => {
+    const { history, verdict } = await runShards({ takeoverMs: () => 15_000 });
+    const [first, second] = listOutages(history);
 
-  expect(verdict).toMatch(/^valid/);
-  expect(first!.toMs - first!.fromMs).toBeLessThan(10_000);
-  expect(findFailoverMs(second!.keys)).toBeGreaterThanOrEqual(15_000);
-});
+    expect(verdict).toMatch(/^valid/);
+    expect(first!.toMs - first!.fromMs).toBeLessThan(10_000);
+    expect(findFailoverMs(second!.keys)).toBeGreaterThanOrEqual(15_000);
+  },
+);
 
-test("a replica that was not ready at first gets a second chance", async () => {
+longTest("a replica that was not ready at first gets a second chance", async () => {
   const takeoverMs = (outage: number) => (outage === 0 ? Infinity : 1000);
   expect((await runShards({ takeoverMs })).verdict).toMatch(/^valid/);
   expect((await runShards({ takeoverMs, splits: true })).verdict).toMatch(/^invalid/);
 });
 
-test("if no key depends on the supposed leader, each node is taken away", async () => {
+longTest("if no key depends on the supposed leader, each node is taken away", async () => {
   const { history } = await runShards({
     takeoverMs: (outage) => (outage === 0 ? 0 : 1000),
     redirects: true,
@@ -198,7 +204,7 @@ test("if no key depends on the supposed leader, each node is taken away", async 
   expect(others.map(({ nodes }) => nodes.join())).toEqual(NODES);
 });
 
-oneIn(3).each([1, 2, 5])(
+longTest.each([1, 2, 5])(
   "two leaders of the reference store are both asked at a low rate, seed %i",
   async (seed) => {
     const store = { set: "failover=naive", writeQuorum: 0, expect: "linearizable" };
@@ -234,25 +240,30 @@ test("a trial from a file that misses its aim runs once more, and is then no pas
   expect(verdict.because).toContain("it never happened that other nodes took over");
 });
 
-test("two sides that acknowledge writes of one key are headed split brain, and one side is not", async () => {
-  const { titles } = await runShards({ takeoverMs: () => 1000, splits: true }, { rate: 200 });
-  expect(titles[0]).toMatch(/^split brain: /);
+longTest(
+  "two sides that acknowledge writes of one key are headed split brain, and one side is not",
+  async () => {
+    const { titles } = await runShards({ takeoverMs: () => 1000, splits: true }, { rate: 200 });
+    expect(titles[0]).toMatch(/^split brain: /);
 
-  const options = { simulate: true, nodes: 3, nemesis: "partition", timeLimit: 1, rate: 100 };
-  const lagging = planReference({
-    ...options,
-    writeQuorum: 0,
-    readFrom: "any",
-    expect: "linearizable",
-  });
-  const { violations } = diagnose({
-    ...(await runResolvedTest(lagging, { out: null })),
-    config: null,
-  });
-  expect(violations.map(({ violation }) => violation.title)).toEqual(["reads returned old values"]);
-});
+    const options = { simulate: true, nodes: 3, nemesis: "partition", timeLimit: 1, rate: 100 };
+    const lagging = planReference({
+      ...options,
+      writeQuorum: 0,
+      readFrom: "any",
+      expect: "linearizable",
+    });
+    const { violations } = diagnose({
+      ...(await runResolvedTest(lagging, { out: null })),
+      config: null,
+    });
+    expect(violations.map(({ violation }) => violation.title)).toEqual([
+      "reads returned old values",
+    ]);
+  },
+);
 
-test.each(["partition,kill", "partition"])(
+longTest.each(["partition,kill", "partition"])(
   "a redirect that the client hides does not shorten a partition (%s)",
   async (nemesis) => {
     const { history, verdict } = await runShards(

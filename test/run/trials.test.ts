@@ -14,7 +14,7 @@ import { createJudgeOptions } from "../../src/check/judge-options.js";
 import { runResolvedTest } from "../../src/harness/run-test.js";
 import { planReference } from "../config/plan-test.js";
 import { simulateEvents } from "../reference/simulate.js";
-import { longTest, oneIn } from "../support/long-tests.js";
+import { longTest } from "../support/long-tests.js";
 import { rounds } from "../support/rounds.js";
 import { expectStatus, hideNumbers } from "../support/wording.js";
 
@@ -83,7 +83,7 @@ async function runStore(
 const hasEnded = (kind: string, events: readonly HistoryEvent[]): boolean =>
   events.some((event) => !isOpEvent(event) && event.f === kind && event.phase === "end");
 
-test.each<[string, Parameters<typeof runStore>[0], RegExp]>([
+longTest.each<[string, Parameters<typeof runStore>[0], RegExp]>([
   [
     "is correct",
     () => false,
@@ -128,7 +128,7 @@ test.each<[string, Parameters<typeof runStore>[0], RegExp]>([
   }
 });
 
-oneIn(3).each(["cas", "delete", "write"])(
+longTest.each(["cas", "delete", "write"])(
   "a node that serves everything but %s after its restart has not recovered",
   async (kind) => {
     const verdict = await runStore(
@@ -178,7 +178,7 @@ test("no trial follows one after which the clients were not served, even if the 
   ]);
 });
 
-test("a store that recovers slowly passes, unless the user allows less time", async () => {
+longTest("a store that recovers slowly passes, unless the user allows less time", async () => {
   const slow = (node: string, _: string, events: readonly HistoryEvent[]): boolean => {
     const restart = events.find(
       (event) => !isOpEvent(event) && event.f === "kill" && event.phase === "end",
@@ -210,16 +210,23 @@ longTest("a trial that names the leader hits the node that leads at that time", 
   expect(hit.size).toBeGreaterThan(1);
 });
 
-test("the roles of a later trial follow the leader, which an earlier trial has replaced", async () => {
-  const options = { ...SMALL, mode: "raft", trials: "leader down, leader isolated, leader paused" };
-  const { history } = await runResolvedTest(planReference(options), { out: null });
-  const { trials } = readRunRecord(history)!;
-  const leaders = trials.map(
-    ({ from }) => history.run!.findLast(({ f, index }) => f === "leader" && index < from)?.value,
-  );
-  expect(trials.map(({ cast }) => cast?.node).slice(1)).toEqual(leaders.slice(1));
-  expect(new Set(leaders.slice(1)).size).toBe(2);
-});
+longTest(
+  "the roles of a later trial follow the leader, which an earlier trial has replaced",
+  async () => {
+    const options = {
+      ...SMALL,
+      mode: "raft",
+      trials: "leader down, leader isolated, leader paused",
+    };
+    const { history } = await runResolvedTest(planReference(options), { out: null });
+    const { trials } = readRunRecord(history)!;
+    const leaders = trials.map(
+      ({ from }) => history.run!.findLast(({ f, index }) => f === "leader" && index < from)?.value,
+    );
+    expect(trials.map(({ cast }) => cast?.node).slice(1)).toEqual(leaders.slice(1));
+    expect(new Set(leaders.slice(1)).size).toBe(2);
+  },
+);
 
 test.each([
   ["one key is deleted and one", "0.1", [true, false]],
@@ -302,31 +309,34 @@ longTest("the trial of a follower never hits the leader, whichever node leads", 
   expect(leaders).toContain("n3");
 });
 
-test("a leader is isolated until it is replaced, and a follower until the timeouts have expired", async () => {
-  const measureHoldMs = async (election: string, trials: string): Promise<number> => {
-    const options = {
-      ...SMALL,
-      mode: "raft",
-      timeout: "300ms",
-      trials,
-      set: { "election-timeout": election },
+longTest(
+  "a leader is isolated until it is replaced, and a follower until the timeouts have expired",
+  async () => {
+    const measureHoldMs = async (election: string, trials: string): Promise<number> => {
+      const options = {
+        ...SMALL,
+        mode: "raft",
+        timeout: "300ms",
+        trials,
+        set: { "election-timeout": election },
+      };
+      const { history } = await runResolvedTest(planReference(options), { out: null });
+      const [begin, end] = history.faults.filter(({ f }) => f === "partition");
+      const ms = findFailoverMs(listOutages(history)[0]!.keys) ?? 0;
+      return (end!.time - begin!.time) / 1e6 - ms;
     };
-    const { history } = await runResolvedTest(planReference(options), { out: null });
-    const [begin, end] = history.faults.filter(({ f }) => f === "partition");
-    const ms = findFailoverMs(listOutages(history)[0]!.keys) ?? 0;
-    return (end!.time - begin!.time) / 1e6 - ms;
-  };
 
-  expect(await measureHoldMs("2000..4000", "one follower isolated")).toBeCloseTo(1.5 * 4000, -2);
-  for (const election of ["200..400", "12000..24000"]) {
-    expect(
-      await measureHoldMs(election, "leader isolated"),
-      "after the failover, 48 requests and a second",
-    ).toBeCloseTo(1800, -3);
-  }
-});
+    expect(await measureHoldMs("2000..4000", "one follower isolated")).toBeCloseTo(1.5 * 4000, -2);
+    for (const election of ["200..400", "12000..24000"]) {
+      expect(
+        await measureHoldMs(election, "leader isolated"),
+        "after the failover, 48 requests and a second",
+      ).toBeCloseTo(1800, -3);
+    }
+  },
+);
 
-test("a leader that comes back before anybody has replaced it is no failover", async () => {
+longTest("a leader that comes back before anybody has replaced it is no failover", async () => {
   let seen: readonly HistoryEvent[] = [];
   const acceptsWritesAtN1: Parameters<typeof runStore>[0] = (node, f, events) => {
     seen = events;

@@ -18,7 +18,12 @@ export function oneIn(step: number) {
   return { each: each as typeof test.each };
 }
 
-/** Declares a test that takes seconds, and whose code a quicker test reaches too. */
-export function longTest(name: string, body: () => void | Promise<void>): void {
-  if (hasAllRounds) test(name, body);
-}
+const leaveOut = (): void => {};
+
+/**
+ * `test` and `test.each` for tests that take half a second or more. They are left out rather than skipped,
+ * because a skipped test means that the machine lacks something.
+ */
+export const longTest = (
+  hasAllRounds ? test : Object.assign(leaveOut, { each: () => leaveOut })
+) as ((name: string, body: () => void | Promise<void>) => void) & Pick<typeof test, "each">;

@@ -10,7 +10,7 @@ import type { Generator } from "../../src/workload/generator.js";
 import { workloads } from "../../src/workload/presets.js";
 import { addSpareKeys } from "../../src/workload/spare-keys.js";
 import { wrapStep } from "../../src/workload/step.js";
-import { oneIn } from "../support/long-tests.js";
+import { longTest } from "../support/long-tests.js";
 import { isLinearizable } from "./linearizable.js";
 import { type SimulatedStore, type StoreReply, simulateHistory } from "./simulate-generator.js";
 import { atomicRegisters } from "./simulated-stores.js";
@@ -97,7 +97,7 @@ const CASES: readonly (readonly [string, (isBroken: boolean) => Trouble])[] = [
   ],
 ];
 
-oneIn(3).each(CASES)(
+longTest.each(CASES)(
   "a spare key shows a node that %s, and none accuses its correct twin",
   (_, create) => {
     for (let seed = 1; seed <= 10; seed++) {

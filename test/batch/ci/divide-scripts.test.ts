@@ -3,6 +3,7 @@ import { divideScripts } from "../../../src/batch/ci/divide-scripts.js";
 import { createPlan } from "../../../src/config/choose-plan.js";
 import { dropRepeated, estimateDuration, listSharedTrials } from "../../../src/core/trial.js";
 import { planStore } from "../../plan/plan-store.js";
+import { longTest } from "../../support/long-tests.js";
 
 const PARTS = [0, 1, 2];
 
@@ -21,8 +22,11 @@ test("the parts get scripts of about the same length", async () => {
   expect(Math.max(...lengths)).toBeLessThan(1.5 * Math.min(...lengths));
 });
 
-test("machines with different seeds divide the scripts alike, so that none is left out", async () => {
-  const listNames = async (seed: number) =>
-    (await divide(seed)).map((scripts) => scripts.map(({ name }) => name).sort());
-  for (const seed of [2, 3, 4]) expect(await listNames(seed)).toEqual(await listNames(1));
-});
+longTest(
+  "machines with different seeds divide the scripts alike, so that none is left out",
+  async () => {
+    const listNames = async (seed: number) =>
+      (await divide(seed)).map((scripts) => scripts.map(({ name }) => name).sort());
+    for (const seed of [2, 3, 4]) expect(await listNames(seed)).toEqual(await listNames(1));
+  },
+);

@@ -7,6 +7,7 @@ import type { DefinedDatabase } from "../../../src/database/create-database.js";
 import { DATABASES } from "../../../src/database/known/catalogue.js";
 import { formatBuiltInSuite } from "../../../src/setup/init/files.js";
 import { freshDir } from "../../cli/kvtest.js";
+import { longTest } from "../../support/long-tests.js";
 import { shortenLists } from "../../support/wording.js";
 
 async function load(name: string, text: string) {
@@ -176,7 +177,7 @@ tests:
   });
 });
 
-test("a suite in TypeScript needs no build and no installed kvtest", async () => {
+longTest("a suite in TypeScript needs no build and no installed kvtest", async () => {
   const text = `
 import { defineConfig, defineDatabase, DefiniteError, type DatabaseClient } from "kvtest";
 const client = (): DatabaseClient => ({

@@ -211,24 +211,27 @@ test("a client may read the text of a number that it wrote, as with kvtest check
   ).not.toBeLinearizable({ map });
 });
 
-test("locks whose values may be names or owners are undecided until an option decides it", async () => {
-  const text = lines(
-    '0 invoke acquire "a"',
-    '0 ok acquire "a"',
-    '1 invoke acquire "b"',
-    '1 ok acquire "b"',
-  );
-  expect(failureOf(() => expect(text).toBeValid())).toMatchInlineSnapshot(
-    `"unknown whether the history is valid: the values of acquire and release are either the names of several locks (make them keys with --map) or the owners of one lock (add --model lock)"`,
-  );
-  expect(text).not.toBeValid({ model: "lock" });
-  expect(text).toBeValid({ map: (op: { value: string }) => ({ ...op, key: op.value }) });
-  const flags = [[], ["--model", "lock"]];
-  const results = await Promise.all(
-    flags.map((each) => kvtest(["check", "-", ...each], repoRoot, text)),
-  );
-  expect(results.map(({ exitCode }) => exitCode)).toEqual([2, 1]);
-});
+longTest(
+  "locks whose values may be names or owners are undecided until an option decides it",
+  async () => {
+    const text = lines(
+      '0 invoke acquire "a"',
+      '0 ok acquire "a"',
+      '1 invoke acquire "b"',
+      '1 ok acquire "b"',
+    );
+    expect(failureOf(() => expect(text).toBeValid())).toMatchInlineSnapshot(
+      `"unknown whether the history is valid: the values of acquire and release are either the names of several locks (make them keys with --map) or the owners of one lock (add --model lock)"`,
+    );
+    expect(text).not.toBeValid({ model: "lock" });
+    expect(text).toBeValid({ map: (op: { value: string }) => ({ ...op, key: op.value }) });
+    const flags = [[], ["--model", "lock"]];
+    const results = await Promise.all(
+      flags.map((each) => kvtest(["check", "-", ...each], repoRoot, text)),
+    );
+    expect(results.map(({ exitCode }) => exitCode)).toEqual([2, 1]);
+  },
+);
 
 test("a model decides the verdict, whatever workload the operations resemble", () => {
   const model = defineModel<number>({

@@ -11,6 +11,7 @@ import {
 import { parseReply } from "../../../src/database/templates/template.js";
 import { diagnose } from "../../../src/diagnosis/violations.js";
 import { toHistory } from "../../../src/library/matchers.js";
+import { longTest } from "../../support/long-tests.js";
 import { events, inTurn } from "./in-turn.js";
 
 type Given = Parameters<typeof checkHistory>[0];
@@ -103,20 +104,23 @@ function testWayIn<Value>(
       fc.tuple(fc.constantFrom(...one!), fc.constantFrom(...other!), fc.constantFrom(...one!)),
     );
 
-  test(`${name}: a read of an equal value passes, and one of a different value never does`, () => {
-    const outcomes = new Set<string>();
-    fc.assert(
-      fc.property(cases, fc.boolean(), (drawn, isNested) => {
-        const values = isNested ? drawn.map(nest) : drawn;
-        const fresh = judge(() => read(values.toSpliced(1, 1)), options);
-        const stale = judge(() => read(values), options);
-        expect(fresh).toMatch(/^valid$|expected a value of JSON/);
-        expect(stale).toMatch(/^invalid$|differ only in their type|expected a value of JSON/);
-        outcomes.add(fresh).add(stale);
-      }),
-    );
-    expect([...outcomes]).toEqual(expect.arrayContaining(["valid", "invalid"]));
-  });
+  longTest(
+    `${name}: a read of an equal value passes, and one of a different value never does`,
+    () => {
+      const outcomes = new Set<string>();
+      fc.assert(
+        fc.property(cases, fc.boolean(), (drawn, isNested) => {
+          const values = isNested ? drawn.map(nest) : drawn;
+          const fresh = judge(() => read(values.toSpliced(1, 1)), options);
+          const stale = judge(() => read(values), options);
+          expect(fresh).toMatch(/^valid$|expected a value of JSON/);
+          expect(stale).toMatch(/^invalid$|differ only in their type|expected a value of JSON/);
+          outcomes.add(fresh).add(stale);
+        }),
+      );
+      expect([...outcomes]).toEqual(expect.arrayContaining(["valid", "invalid"]));
+    },
+  );
 }
 
 const UNCHANGED = { map: (record: object) => record };

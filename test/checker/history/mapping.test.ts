@@ -4,6 +4,7 @@ import { describe, expect, test } from "vitest";
 import { type CheckOptions, checkHistory, HistoryError } from "../../../checker/check-history.js";
 import { writeHistory } from "../../../checker/history/convert.js";
 import type { RecordFunction } from "../../../checker/history/record-map.js";
+import { longTest } from "../../support/long-tests.js";
 import { expectStatus } from "../../support/wording.js";
 import { drawsOf } from "../linearizability/random.js";
 import { inTurn } from "./in-turn.js";
@@ -271,7 +272,7 @@ describe("times", () => {
     expect(verdictOf(both, without("client"))).toBe("valid");
   });
 
-  test("of a coarse clock never accuse a correct register", () => {
+  longTest("of a coarse clock never accuse a correct register", () => {
     const draw = drawsOf(5);
     const seen = new Set<string>();
     for (let round = 0; round < 300; round++) {

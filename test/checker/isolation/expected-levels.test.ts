@@ -1,6 +1,7 @@
 /** Names of isolation levels, and expects that cannot be checked. */
 
 import { describe, expect, test } from "vitest";
+import { longTest } from "../../support/long-tests.js";
 import { catchMessage, shortenLists } from "../../support/wording.js";
 import { check, history, lists, untimedHistory } from "./txns.js";
 
@@ -61,7 +62,7 @@ const losingStore = (pairs: number): string =>
   }).join("\n");
 
 describe("millions of anti-dependencies", () => {
-  test("do not hide a violation, nor cause a false one", () => {
+  longTest("do not hide a violation, nor cause a false one", () => {
     const read = history(losingStore(4200), "list-append");
     expect(check(read, { consistency: ["serializable"] }).status).toBe("valid");
     expect(check(read).details.anomalyTypes).toEqual(["G-single-item-realtime"]);

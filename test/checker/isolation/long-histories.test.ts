@@ -9,6 +9,7 @@ import { decide, decideAll } from "../../../checker/isolation/decide.js";
 import { implies, LEVELS } from "../../../checker/isolation/levels.js";
 import { observe } from "../../../checker/isolation/observed.js";
 import { separateWrites } from "../../../checker/isolation/repeats.js";
+import { longTest } from "../../support/long-tests.js";
 import { drawsOf } from "../linearizability/random.js";
 import { Draws } from "./random.js";
 import { check, registers, untimedHistory } from "./txns.js";
@@ -98,7 +99,7 @@ test.each([3, 20, 100])("seeing only a part of a transaction with %i writes is f
   expect(violated(`r ${size - 1}, r 1 1`)).toEqual(["read-atomic"]);
 });
 
-test("every anomaly of a store with snapshot isolation is named as write skew", () => {
+longTest("every anomaly of a store with snapshot isolation is named as write skew", () => {
   for (let seed = 1; seed <= 5; seed++) {
     const { anomalyTypes } = check(recordSnapshots(seed, 40)).details;
     expect(new Set(anomalyTypes.map((type) => type.replace("-process", "")))).toEqual(

@@ -1,6 +1,7 @@
 import { expect, test } from "vitest";
 import type { Committed } from "../../../checker/isolation/committed.js";
 import { minimalTransactions } from "../../../checker/isolation/minimal.js";
+import { longTest } from "../../support/long-tests.js";
 import { check, fromEvents } from "./txns.js";
 
 const COUNT = 9;
@@ -59,12 +60,15 @@ function checkRing(size: number) {
   });
 }
 
-test("a cycle that cannot be shortened is named while the budget lasts, and stays a proof when it is used up", () => {
-  const [short, long] = [checkRing(20), checkRing(2000)];
-  expect([short.status, short.details.anomalyTypes]).toEqual(["invalid", ["G2-item"]]);
-  expect(short.details.explainSteps).toBeLessThan(1e7);
-  expect([long.status, long.witness.length]).toEqual(["invalid", 4000]);
-  // Trying to remove each of its transactions would take more than a billion.
-  expect(long.details.explainSteps).toBeGreaterThan(4e7);
-  expect(long.details.explainSteps).toBeLessThan(4.2e7);
-});
+longTest(
+  "a cycle that cannot be shortened is named while the budget lasts, and stays a proof when it is used up",
+  () => {
+    const [short, long] = [checkRing(20), checkRing(2000)];
+    expect([short.status, short.details.anomalyTypes]).toEqual(["invalid", ["G2-item"]]);
+    expect(short.details.explainSteps).toBeLessThan(1e7);
+    expect([long.status, long.witness.length]).toEqual(["invalid", 4000]);
+    // Trying to remove each of its transactions would take more than a billion.
+    expect(long.details.explainSteps).toBeGreaterThan(4e7);
+    expect(long.details.explainSteps).toBeLessThan(4.2e7);
+  },
+);

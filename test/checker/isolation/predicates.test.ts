@@ -7,6 +7,7 @@ import type { Json } from "../../../checker/history/event.js";
 import { transactionsOf } from "../../../checker/history/transactions.js";
 import { LEVELS } from "../../../checker/isolation/levels.js";
 import { drawn, forAll, type Shorten } from "../../support/drawn.js";
+import { longTest } from "../../support/long-tests.js";
 import { rounds } from "../../support/rounds.js";
 import { events, inTurn } from "../history/in-turn.js";
 import { holdsByAxioms } from "./axioms.js";
@@ -312,56 +313,59 @@ describe("a delete of a missing row writes nothing in SQL, so", () => {
     expect(judgeFile("snapshot-isolation", insert, lost).status).toBe("invalid");
   });
 
-  test("a history is accused exactly if it violates the level whichever deletes found a row", () => {
-    const counts = { accused: 0, excused: 0 };
-    const cases = drawn((draw, shorten) => {
-      const draws = new Draws(draw);
-      const level = [
-        "read-committed",
-        "read-atomic",
-        "snapshot-isolation",
-        "strong-snapshot-isolation",
-      ][draws.below(4)]!;
-      const txns = [1, 2, 3].slice(0, shorten(3)).map((own) =>
-        Array.from({ length: 2 + draws.below(2) }, (_, i) => {
-          const key = KEYS[draws.below(2)]!;
-          return [`[:delete :${key}]`, `[:w :${key} ${own}${i}]`, `[:r :${key} nil]`][
-            draws.below(3)
-          ]!;
-        }),
-      );
-      return { level, txns };
-    });
-    forAll(cases, rounds(2000), ({ level, txns }) => {
-      const readings = product(
-        txns.map((steps) =>
-          product(
-            steps.map((step) =>
-              step.includes("delete")
-                ? [
-                    step.replace(/delete (:.)/, "w $1 nil"),
-                    step.replace(/delete :(.)/, "scan [:$1 :$1!] {}"),
-                  ]
-                : [step],
+  longTest(
+    "a history is accused exactly if it violates the level whichever deletes found a row",
+    () => {
+      const counts = { accused: 0, excused: 0 };
+      const cases = drawn((draw, shorten) => {
+        const draws = new Draws(draw);
+        const level = [
+          "read-committed",
+          "read-atomic",
+          "snapshot-isolation",
+          "strong-snapshot-isolation",
+        ][draws.below(4)]!;
+        const txns = [1, 2, 3].slice(0, shorten(3)).map((own) =>
+          Array.from({ length: 2 + draws.below(2) }, (_, i) => {
+            const key = KEYS[draws.below(2)]!;
+            return [`[:delete :${key}]`, `[:w :${key} ${own}${i}]`, `[:r :${key} nil]`][
+              draws.below(3)
+            ]!;
+          }),
+        );
+        return { level, txns };
+      });
+      forAll(cases, rounds(2000), ({ level, txns }) => {
+        const readings = product(
+          txns.map((steps) =>
+            product(
+              steps.map((step) =>
+                step.includes("delete")
+                  ? [
+                      step.replace(/delete (:.)/, "w $1 nil"),
+                      step.replace(/delete :(.)/, "scan [:$1 :$1!] {}"),
+                    ]
+                  : [step],
+              ),
             ),
           ),
-        ),
-      );
-      const toText = (all: readonly (readonly string[])[]): string =>
-        together(...all.map((steps) => `[${steps.join(" ")}]`));
-      if (readings.length > 16) return;
-      const isViolated = readings.every(
-        (reading) => judge(toText(reading), level).status === "invalid",
-      );
-      const { status } = checkHistory(toText(txns), {
-        workload: { consistency: [level] },
-        allowUntested: true,
-      }).verdict;
-      expect(status === "invalid").toBe(isViolated);
-      if (status !== "valid") counts[status === "invalid" ? "accused" : "excused"]++;
-    });
-    expect(Math.min(counts.accused, counts.excused)).toBeGreaterThan(0);
-  });
+        );
+        const toText = (all: readonly (readonly string[])[]): string =>
+          together(...all.map((steps) => `[${steps.join(" ")}]`));
+        if (readings.length > 16) return;
+        const isViolated = readings.every(
+          (reading) => judge(toText(reading), level).status === "invalid",
+        );
+        const { status } = checkHistory(toText(txns), {
+          workload: { consistency: [level] },
+          allowUntested: true,
+        }).verdict;
+        expect(status === "invalid").toBe(isViolated);
+        if (status !== "valid") counts[status === "invalid" ? "accused" : "excused"]++;
+      });
+      expect(Math.min(counts.accused, counts.excused)).toBeGreaterThan(0);
+    },
+  );
 
   test("a write of null always conflicts", () => {
     expect(judgeFile("snapshot-isolation", skew.replaceAll(":delete :a", ":w :a nil")).status).toBe(

@@ -14,6 +14,7 @@ import { observe } from "../../../checker/isolation/observed.js";
 import { separateWrites } from "../../../checker/isolation/repeats.js";
 import { createSerialSearch } from "../../../checker/isolation/serial-search.js";
 import { drawn, forAll, oneOf } from "../../support/drawn.js";
+import { longTest } from "../../support/long-tests.js";
 import { rounds } from "../../support/rounds.js";
 import { drawsOf } from "../linearizability/random.js";
 import { holdsByAxioms } from "./axioms.js";
@@ -102,7 +103,7 @@ function isolate(all: readonly TxnEvent[], { transactions }: ExplainedAnomaly): 
   return [...missing, ...shown].map((event, index) => ({ ...event, index, time: index }));
 }
 
-test.each([
+longTest.each([
   ["list-append", undefined],
   ["rw-register", undefined],
   ["rw-register", 3],

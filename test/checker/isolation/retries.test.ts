@@ -5,6 +5,7 @@ import { expect, test } from "vitest";
 import type { Json } from "../../../checker/history/event.js";
 import { LEVELS } from "../../../checker/isolation/levels.js";
 import { drawn, forAll, oneOf } from "../../support/drawn.js";
+import { longTest } from "../../support/long-tests.js";
 import { rounds } from "../../support/rounds.js";
 import { holdsByAxioms } from "./axioms.js";
 import { smallEvents } from "./random-history.js";
@@ -37,50 +38,53 @@ const product = <Item>(choices: readonly (readonly Item[])[]): Item[][] =>
     [[]],
   );
 
-test("an expectation holds exactly if the axioms hold for some choice of the append behind each occurrence", () => {
-  const counts = { valid: 0, invalid: 0, unknown: 0 };
-  const cases = fc.tuple(
-    smallEvents("list-append"),
-    drawn((draw) => oneOf(draw, LEVELS.slice(3))),
-  );
-  forAll(cases, rounds(8000), ([all, level]) => {
-    const appendsOf = (type: string) =>
-      all
-        .filter((event) => event.type === type)
-        .flatMap(mopsOf)
-        .filter(([f]) => f === "append");
-    const [first] = appendsOf("info");
-    const second = appendsOf("ok").find(([, key]) => key === first?.[1]);
-    if (first === undefined || second === undefined) return;
-    const isRetried = (key: string, element: Json): boolean =>
-      key === first[1] && (element === first[2] || element === second[2]);
-    /**
-     * All histories in which the two elements are replaced by these in reads, and by `written` in
-     * appends.
-     */
-    const replace = (read: readonly Json[], written?: Json): TxnEvent[][] => {
-      const inMop = ([f, key, value]: Mop): Mop[] =>
-        Array.isArray(value)
-          ? product(value.map((one: Json) => (isRetried(key, one) ? read : [one]))).map((list) => [
-              f,
-              key,
-              list,
-            ])
-          : [[f, key, isRetried(key, value) ? (written ?? value) : value]];
-      return product(
-        all.map((event) => product(mopsOf(event).map(inMop)).map((value) => ({ ...event, value }))),
-      );
-    };
-    const readings = replace([first[2], second[2]]);
-    if (readings.length > 32) return;
-    const { status } = check(fromEvents(replace([first[2]], first[2])[0]!, "list-append"), {
-      consistency: [level.name],
-    });
-    const holds = readings.some((reading) =>
-      holdsByAxioms(fromEvents(reading, "list-append"), level),
+longTest(
+  "an expectation holds exactly if the axioms hold for some choice of the append behind each occurrence",
+  () => {
+    const counts = { valid: 0, invalid: 0, unknown: 0 };
+    const cases = fc.tuple(
+      smallEvents("list-append"),
+      drawn((draw) => oneOf(draw, LEVELS.slice(3))),
     );
-    counts[status]++;
-    expect(status).toBe(holds ? "valid" : "invalid");
-  });
-  expect(Math.min(counts.valid, counts.invalid)).toBeGreaterThan(rounds(80));
-});
+    forAll(cases, rounds(8000), ([all, level]) => {
+      const appendsOf = (type: string) =>
+        all
+          .filter((event) => event.type === type)
+          .flatMap(mopsOf)
+          .filter(([f]) => f === "append");
+      const [first] = appendsOf("info");
+      const second = appendsOf("ok").find(([, key]) => key === first?.[1]);
+      if (first === undefined || second === undefined) return;
+      const isRetried = (key: string, element: Json): boolean =>
+        key === first[1] && (element === first[2] || element === second[2]);
+      /**
+       * All histories in which the two elements are replaced by these in reads, and by `written` in
+       * appends.
+       */
+      const replace = (read: readonly Json[], written?: Json): TxnEvent[][] => {
+        const inMop = ([f, key, value]: Mop): Mop[] =>
+          Array.isArray(value)
+            ? product(value.map((one: Json) => (isRetried(key, one) ? read : [one]))).map(
+                (list) => [f, key, list],
+              )
+            : [[f, key, isRetried(key, value) ? (written ?? value) : value]];
+        return product(
+          all.map((event) =>
+            product(mopsOf(event).map(inMop)).map((value) => ({ ...event, value })),
+          ),
+        );
+      };
+      const readings = replace([first[2], second[2]]);
+      if (readings.length > 32) return;
+      const { status } = check(fromEvents(replace([first[2]], first[2])[0]!, "list-append"), {
+        consistency: [level.name],
+      });
+      const holds = readings.some((reading) =>
+        holdsByAxioms(fromEvents(reading, "list-append"), level),
+      );
+      counts[status]++;
+      expect(status).toBe(holds ? "valid" : "invalid");
+    });
+    expect(Math.min(counts.valid, counts.invalid)).toBeGreaterThan(rounds(80));
+  },
+);

@@ -8,7 +8,7 @@ import type { History, Operation } from "../../../checker/history/operation.js";
 import { pairEvents } from "../../../checker/history/pair.js";
 import { INCONSISTENT } from "../../../checker/model/model.js";
 import { defineModel } from "../../../checker/model/user.js";
-import { oneIn } from "../../support/long-tests.js";
+import { longTest } from "../../support/long-tests.js";
 
 /**
  * One client writes 1, 2, ... to each key and reads it back. `stale`: the last read of each key is
@@ -45,7 +45,7 @@ function countCalls(history: History): { readonly status: string; readonly calls
   return { status: checkLinearizable(history, { model }).status, calls };
 }
 
-oneIn(2).each([1, 10])("explaining %i keys that cannot be shortened has one budget", (keys) => {
+longTest.each([1, 10])("explaining %i keys that cannot be shortened has one budget", (keys) => {
   const valid = countCalls(countUp(10_000 / keys, { keys }));
   const invalid = countCalls(countUp(10_000 / keys, { keys, stale: true }));
   expect([valid.status, invalid.status]).toEqual(["valid", "invalid"]);

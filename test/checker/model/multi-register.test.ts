@@ -2,6 +2,7 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { type CheckOptions, checkHistory } from "../../../checker/check-history.js";
 import { parseInitial } from "../../../checker/history/initial.js";
+import { longTest } from "../../support/long-tests.js";
 import { rounds } from "../../support/rounds.js";
 import { events, inTurn } from "../history/in-turn.js";
 
@@ -92,39 +93,44 @@ test("a proof with guessed initial values says so", () => {
   );
 });
 
-test("where values repeat, transactions are accused exactly if no initial values explain them", () => {
-  const step = fc.tuple(
-    fc.constantFrom("r", "w"),
-    fc.constantFrom("x", "y"),
-    fc.constantFrom(1, 2),
-  );
-  const call = fc.record({
-    start: fc.nat(9),
-    value: fc.array(step, { minLength: 1, maxLength: 3 }),
-  });
-  const question = fc.constantFrom<CheckOptions>(
-    {},
-    { model: "multi-register" },
-    { initial: { kind: "observed" } },
-  );
-  const states = [1, 2].flatMap((x) => [1, 2].map((y) => ({ x, y })));
-  const repeated = { start: 20, value: [["w", "z", 1]] };
-  const seen = new Set<boolean>();
+longTest(
+  "where values repeat, transactions are accused exactly if no initial values explain them",
+  () => {
+    const step = fc.tuple(
+      fc.constantFrom("r", "w"),
+      fc.constantFrom("x", "y"),
+      fc.constantFrom(1, 2),
+    );
+    const call = fc.record({
+      start: fc.nat(9),
+      value: fc.array(step, { minLength: 1, maxLength: 3 }),
+    });
+    const question = fc.constantFrom<CheckOptions>(
+      {},
+      { model: "multi-register" },
+      { initial: { kind: "observed" } },
+    );
+    const states = [1, 2].flatMap((x) => [1, 2].map((y) => ({ x, y })));
+    const repeated = { start: 20, value: [["w", "z", 1]] };
+    const seen = new Set<boolean>();
 
-  const agrees = fc.property(
-    fc.array(call, { minLength: 2, maxLength: 6 }),
-    question,
-    (calls, options) => {
-      const history = [...calls, repeated, repeated].map(({ start, value }, process) => {
-        return { process, type: "ok", f: "txn", value, start: 2 * start, end: 2 * start + 5 };
-      });
-      const isAccused = (asked: CheckOptions): boolean =>
-        checkHistory(history, asked).verdict.status === "invalid";
-      const isWrong = states.every((values) => isAccused({ initial: { kind: "by key", values } }));
-      seen.add(isWrong);
-      expect(isAccused(options)).toBe(isWrong);
-    },
-  );
-  fc.assert(agrees, { numRuns: rounds(400) });
-  expect(seen.size).toBe(2);
-});
+    const agrees = fc.property(
+      fc.array(call, { minLength: 2, maxLength: 6 }),
+      question,
+      (calls, options) => {
+        const history = [...calls, repeated, repeated].map(({ start, value }, process) => {
+          return { process, type: "ok", f: "txn", value, start: 2 * start, end: 2 * start + 5 };
+        });
+        const isAccused = (asked: CheckOptions): boolean =>
+          checkHistory(history, asked).verdict.status === "invalid";
+        const isWrong = states.every((values) =>
+          isAccused({ initial: { kind: "by key", values } }),
+        );
+        seen.add(isWrong);
+        expect(isAccused(options)).toBe(isWrong);
+      },
+    );
+    fc.assert(agrees, { numRuns: rounds(400) });
+    expect(seen.size).toBe(2);
+  },
+);

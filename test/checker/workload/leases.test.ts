@@ -8,6 +8,7 @@ import { pairEvents } from "../../../checker/history/pair.js";
 import { checkJobs } from "../../../checker/workload/jobs.js";
 import { checkLock } from "../../../checker/workload/lock.js";
 import { drawn, forAll } from "../../support/drawn.js";
+import { longTest } from "../../support/long-tests.js";
 import { rounds } from "../../support/rounds.js";
 import { expectStatus } from "../../support/wording.js";
 import { VerdictCounts } from "./random-history.js";
@@ -287,7 +288,7 @@ test("a job is lost only if the queue was asked for a lease and the time of a re
   );
 });
 
-test("jobs are invalid exactly if one is lost, was never added, or has two workers", () => {
+longTest("jobs are invalid exactly if one is lost, was never added, or has two workers", () => {
   const counts = new VerdictCounts();
   const cases = drawn((random, shorten) =>
     [1, 2].slice(0, shorten(2)).map((job) => {

@@ -5,6 +5,7 @@ import { endOf, type History, type Operation } from "../../../checker/history/op
 import { pairEvents } from "../../../checker/history/pair.js";
 import { checkWatch } from "../../../checker/workload/watch.js";
 import { type Draw, drawn, forAll, oneOf, type Shorten } from "../../support/drawn.js";
+import { longTest } from "../../support/long-tests.js";
 import { rounds } from "../../support/rounds.js";
 import { expectStatus } from "../../support/wording.js";
 import { permutations } from "./permutations.js";
@@ -243,19 +244,22 @@ function drawRows(random: Draw, shorten: Shorten, slips: number): readonly Row[]
   return [...writes.map(({ row }) => row), ...polls];
 }
 
-test("a history is invalid exactly if no order of the writes explains it, and a correct one never is", () => {
-  const counts = new VerdictCounts();
-  const cases = drawn((draw, shorten) => {
-    const slips = oneOf(draw, [0, 0.4, 0.4, 0.4]);
-    return { slips, rows: drawRows(draw, shorten, slips) };
-  });
-  forAll(cases, rounds(4_000), ({ slips, rows }) => {
-    const history = pairEvents(eventsOf(rows));
-    const { status, witness } = checkWatch(history);
-    expect(status === "invalid").toBe(slips > 0 && !isPossible(history));
-    expect(witness.length > 0).toBe(status === "invalid");
-    counts.add(status);
-    if (status === "invalid") expectCompleteProof(history, { name: "watch" }, isPossible);
-  });
-  expect(counts.least("valid", "invalid", "unknown")).toBeGreaterThan(rounds(200));
-});
+longTest(
+  "a history is invalid exactly if no order of the writes explains it, and a correct one never is",
+  () => {
+    const counts = new VerdictCounts();
+    const cases = drawn((draw, shorten) => {
+      const slips = oneOf(draw, [0, 0.4, 0.4, 0.4]);
+      return { slips, rows: drawRows(draw, shorten, slips) };
+    });
+    forAll(cases, rounds(4_000), ({ slips, rows }) => {
+      const history = pairEvents(eventsOf(rows));
+      const { status, witness } = checkWatch(history);
+      expect(status === "invalid").toBe(slips > 0 && !isPossible(history));
+      expect(witness.length > 0).toBe(status === "invalid");
+      counts.add(status);
+      if (status === "invalid") expectCompleteProof(history, { name: "watch" }, isPossible);
+    });
+    expect(counts.least("valid", "invalid", "unknown")).toBeGreaterThan(rounds(200));
+  },
+);

@@ -4,6 +4,7 @@ import { once } from "node:events";
 import net from "node:net";
 import { afterAll, afterEach, beforeAll, describe, expect, test } from "vitest";
 import type { Json } from "../../../src/reference/server/protocol/wire.js";
+import { longTest } from "../../support/long-tests.js";
 import { leaderConfig, OK } from "./protocol/single-node.js";
 import { Client, RealCluster, type RealNode } from "./real-node.js";
 
@@ -191,7 +192,7 @@ describe("TCP", () => {
     expect(await connectClient().ask({ op: "health" })).toMatchObject({ ok: true });
   });
 
-  test("a client that does not read its replies receives all of them later", async () => {
+  longTest("a client that does not read its replies receives all of them later", async () => {
     const c = connectClient();
     const big = "v".repeat(100_000);
     expect(await c.write("big", big)).toEqual(OK);

@@ -5,6 +5,7 @@ import * as fc from "fast-check";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { DamagedLogError, encodeRecord, Log } from "../../../src/reference/server/log.js";
 import type { Json } from "../../../src/reference/server/protocol/wire.js";
+import { longTest } from "../../support/long-tests.js";
 import { catchMessage, hideFolders } from "../../support/wording.js";
 
 let folder: string;
@@ -186,7 +187,7 @@ function measureRecoveryMs(records: number): number {
   return (user + system) / 1000;
 }
 
-test("the time of a recovery is linear in the number of records", () => {
+longTest("the time of a recovery is linear in the number of records", () => {
   measureRecoveryMs(1_000);
   const small = Math.min(...Array.from({ length: 5 }, () => measureRecoveryMs(1_000)));
   // A linear recovery takes 100 times as long, and a quadratic one 10,000 times.

@@ -3,6 +3,7 @@ import net from "node:net";
 import { afterEach, beforeEach, expect, test } from "vitest";
 import { Peers } from "../../../src/reference/server/peers.js";
 import type { Json, NodeConfig } from "../../../src/reference/server/protocol/wire.js";
+import { longTest } from "../../support/long-tests.js";
 import { leaderConfig } from "./protocol/single-node.js";
 import { freePorts } from "./real-node.js";
 
@@ -117,17 +118,20 @@ test("the sender dials until the peer listens", async () => {
   await expect.poll(() => listener.connections).toEqual([[{ peer: "n1" }, "early"]]);
 });
 
-test("a peer that does not read does not block the sender, and receives the newest messages later", async () => {
-  const sender = createPeers(await listener.listen(0));
-  sender.dial();
-  await expect.poll(() => listener.sockets.length).toBe(1);
-  listener.sockets[0]?.pause();
-  const big = "x".repeat(2000);
-  for (let i = 0; i < 30_000; i++) {
-    sender.send("n2", [i, big]);
-    if (i % 1000 === 0) await new Promise((resolve) => setImmediate(resolve));
-  }
-  listener.sockets[0]?.resume();
-  await expect.poll(() => listener.connections[0]?.at(-1)).toEqual([29_999, big]);
-  expect(listener.connections[0]?.length).toBeLessThan(30_000);
-});
+longTest(
+  "a peer that does not read does not block the sender, and receives the newest messages later",
+  async () => {
+    const sender = createPeers(await listener.listen(0));
+    sender.dial();
+    await expect.poll(() => listener.sockets.length).toBe(1);
+    listener.sockets[0]?.pause();
+    const big = "x".repeat(2000);
+    for (let i = 0; i < 30_000; i++) {
+      sender.send("n2", [i, big]);
+      if (i % 1000 === 0) await new Promise((resolve) => setImmediate(resolve));
+    }
+    listener.sockets[0]?.resume();
+    await expect.poll(() => listener.connections[0]?.at(-1)).toEqual([29_999, big]);
+    expect(listener.connections[0]?.length).toBeLessThan(30_000);
+  },
+);

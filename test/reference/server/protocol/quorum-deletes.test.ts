@@ -6,6 +6,7 @@ import type { Effect } from "../../../../src/reference/server/protocol/protocol.
 import { Simulation } from "../../../../src/reference/server/protocol/simulate.js";
 import type { Json, QuorumConfig } from "../../../../src/reference/server/protocol/wire.js";
 import { Ring } from "../../../../src/reference/server/quorum/ring.js";
+import { longTest } from "../../../support/long-tests.js";
 import { rounds } from "../../../support/rounds.js";
 import { converges, DELETES, FIVE_NODES, firstWithout } from "./simulated.js";
 import { OK, quorumConfig, replies, SingleNode, sentMessages, sentTo } from "./single-node.js";
@@ -82,15 +83,21 @@ describe("tombstones", () => {
     const firstFailure = (seeds: number, settings: Partial<QuorumConfig>): Promise<number | null> =>
       firstWithout(seeds, { ...DELETES, protocol: { ...protocol, ...settings } }, hasConverged);
 
-    test(`${versioning}: a deleted value does not return, whether tombstones are kept or collected`, async () => {
-      expect(await firstFailure(rounds(25), {})).toBeNull();
-      expect(await firstFailure(rounds(25), { tombstoneGcMs: 2000 })).toBeNull();
-    });
+    longTest(
+      `${versioning}: a deleted value does not return, whether tombstones are kept or collected`,
+      async () => {
+        expect(await firstFailure(rounds(25), {})).toBeNull();
+        expect(await firstFailure(rounds(25), { tombstoneGcMs: 2000 })).toBeNull();
+      },
+    );
 
-    test(`${versioning}: a deleted value can return without tombstones, or if they are collected too early`, async () => {
-      expect(await firstFailure(50, { tombstones: false })).not.toBeNull();
-      expect(await firstFailure(50, early)).not.toBeNull();
-    });
+    longTest(
+      `${versioning}: a deleted value can return without tombstones, or if they are collected too early`,
+      async () => {
+        expect(await firstFailure(50, { tombstones: false })).not.toBeNull();
+        expect(await firstFailure(50, early)).not.toBeNull();
+      },
+    );
   }
 
   test("an old tombstone is collected when every other node has confirmed that it has no value of the key", () => {
@@ -318,7 +325,7 @@ describe("pruned version vectors", () => {
     expect(writeAndGetCounter(node)).toBe(2);
   });
 
-  test("even with vectors of one entry, no acknowledged write is lost", async () => {
+  longTest("even with vectors of one entry, no acknowledged write is lost", async () => {
     const options = {
       ...FIVE_NODES,
       protocol: { ...clocks, versionsMax: 1 },

@@ -9,6 +9,7 @@ import { Simulation } from "../../../../src/reference/server/protocol/simulate.j
 import type { Json, QuorumConfig } from "../../../../src/reference/server/protocol/wire.js";
 import { MerkleTree } from "../../../../src/reference/server/quorum/merkle.js";
 import { Ring } from "../../../../src/reference/server/quorum/ring.js";
+import { longTest } from "../../../support/long-tests.js";
 import { rounds } from "../../../support/rounds.js";
 import { type ClusterSimulationResult, simulateCluster } from "../hunt/simulate-cluster.js";
 import { converges, FIVE_NODES, healthsOf, seedsWhere, WITHOUT_KILLS } from "./simulated.js";
@@ -110,20 +111,23 @@ describe("hinted handoff", () => {
     ["strict quorum, where the coordinator keeps the hints", {}],
   ] as const) {
     const protocol = { ...lww, readRepair: false, ...settings } as const;
-    test(`${name}: replicas receive missed writes without reads, but not if handoff is disabled`, async () => {
-      const options = { ...FIVE_NODES, faults: WITHOUT_KILLS };
-      const withHandoff = await seedsWhere(
-        SEEDS,
-        { ...options, protocol: { ...protocol, hintedHandoffMs: 50 } },
-        hasConverged,
-      );
-      expect(withHandoff.failed).toEqual([]);
-      expect(withHandoff.counts["isolate"]).toBeGreaterThan(SEEDS);
-      // A share of only a few seeds says nothing.
-      expect(
-        (await seedsWhere(40, { ...options, protocol }, hasConverged)).failed.length,
-      ).toBeGreaterThan(10);
-    });
+    longTest(
+      `${name}: replicas receive missed writes without reads, but not if handoff is disabled`,
+      async () => {
+        const options = { ...FIVE_NODES, faults: WITHOUT_KILLS };
+        const withHandoff = await seedsWhere(
+          SEEDS,
+          { ...options, protocol: { ...protocol, hintedHandoffMs: 50 } },
+          hasConverged,
+        );
+        expect(withHandoff.failed).toEqual([]);
+        expect(withHandoff.counts["isolate"]).toBeGreaterThan(SEEDS);
+        // A share of only a few seeds says nothing.
+        expect(
+          (await seedsWhere(40, { ...options, protocol }, hasConverged)).failed.length,
+        ).toBeGreaterThan(10);
+      },
+    );
   }
 
   test("a hint survives a restart, is sent until it is acknowledged, and is then deleted", () => {
@@ -172,7 +176,7 @@ describe("if a reply takes longer than the interval of handoff and anti-entropy"
     expect(remaining).toBe(0);
   });
 
-  test("tombstones are still collected", async () => {
+  longTest("tombstones are still collected", async () => {
     const protocol = {
       ...clocks,
       quorumTimeoutMs: 400,
@@ -265,20 +269,27 @@ describe("gossip", () => {
 describe("anti-entropy by Merkle trees", () => {
   for (const protocol of [lww, clocks]) {
     const without = { ...protocol, readRepair: false } as const;
-    test(`${protocol.versioning}: replicas agree without reads and hints, but not if anti-entropy is disabled`, async () => {
-      // With few keys, later writes often cover all that a replica has missed.
-      const options = { ...FIVE_NODES, workload: { ...FIVE_NODES.workload, keys: 40 }, faults: {} };
-      const compared = await seedsWhere(
-        SEEDS,
-        { ...options, protocol: { ...without, antiEntropyMs: 50 } },
-        hasConverged,
-      );
-      expect(compared.failed).toEqual([]);
-      // The share of the seeds that diverge says little if there are only two.
-      const seeds = Math.max(8, SEEDS);
-      const { failed } = await seedsWhere(seeds, { ...options, protocol: without }, hasConverged);
-      expect(failed.length).toBeGreaterThan(seeds / 2);
-    });
+    longTest(
+      `${protocol.versioning}: replicas agree without reads and hints, but not if anti-entropy is disabled`,
+      async () => {
+        // With few keys, later writes often cover all that a replica has missed.
+        const options = {
+          ...FIVE_NODES,
+          workload: { ...FIVE_NODES.workload, keys: 40 },
+          faults: {},
+        };
+        const compared = await seedsWhere(
+          SEEDS,
+          { ...options, protocol: { ...without, antiEntropyMs: 50 } },
+          hasConverged,
+        );
+        expect(compared.failed).toEqual([]);
+        // The share of the seeds that diverge says little if there are only two.
+        const seeds = Math.max(8, SEEDS);
+        const { failed } = await seedsWhere(seeds, { ...options, protocol: without }, hasConverged);
+        expect(failed.length).toBeGreaterThan(seeds / 2);
+      },
+    );
   }
 
   test("trees with the same keys have the same hashes regardless of the order of insertion, and a missing key changes one leaf", () => {
