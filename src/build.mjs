@@ -2,13 +2,26 @@
 // programs for remote hosts. It checks no types: `npm run lint` does that. `--modules` also writes
 // every module by itself, for benchmarks.
 import { execSync } from "node:child_process";
-import { chmodSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import {
+  chmodSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { dirname, join, relative } from "node:path";
 import { fileURLToPath, pathToFileURL } from "node:url";
 import { build } from "esbuild";
 import { createJiti } from "jiti";
 
 const fromRoot = (path) => fileURLToPath(new URL(`../${path}`, import.meta.url));
+
+// The first `npx kvtest` in a clone runs "prepare" once more, although `npm ci` has just built.
+const isPreparing = process.env.npm_lifecycle_event === "prepare";
+const isBuilt = existsSync(fromRoot("dist/THIRD-PARTY-LICENSES.txt"));
+if (isPreparing && isBuilt && process.env.npm_command === "exec") process.exit();
 
 /** The files in all bundles. */
 const bundled = new Set();
@@ -187,7 +200,6 @@ chmodSync(fromRoot("dist/src/cli/main.js"), 0o755);
 
 // Another project that installs this repository, from git or as a folder, needs the declarations
 // too. npm runs only "prepare" then, and not "prepack". INIT_CWD is the folder where npm was called.
-const { npm_lifecycle_event: script, INIT_CWD: caller = "." } = process.env;
-if (script === "prepare" && relative(fromRoot(""), caller).startsWith("..")) {
+if (isPreparing && relative(fromRoot(""), process.env.INIT_CWD ?? ".").startsWith("..")) {
   execSync("npm run build:types", { cwd: fromRoot(""), stdio: "inherit" });
 }
