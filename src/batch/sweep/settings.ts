@@ -127,8 +127,8 @@ export async function loadDatabases(settings: readonly Setting[]): Promise<Datab
   return databases;
 }
 
-/** The tests of a sweep that were resolved so far. Several steps of its planning need the same ones. */
-const findResolved = memoize((_: Databases) => new Map<string, ParseResult<ResolvedTest>>());
+/** The tests that a sweep has resolved so far. Several steps of its planning need the same ones. */
+const findResolved = memoize<Databases, Map<string, ParseResult<ResolvedTest>>>(() => new Map());
 
 /** Resolves the test that `kvtest run` makes of a setting. Its database must be in `databases`. */
 export function resolveSetting(
