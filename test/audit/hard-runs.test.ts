@@ -1,6 +1,7 @@
 /** Runs about which kvtest is tempted to say more than it saw. */
 
 import { expect, test } from "vitest";
+import { longTest } from "../support/long-tests.js";
 import { auditOutput } from "./audit.js";
 import { produceOutput } from "./output.js";
 import { PLAIN, type Scenario } from "./scenario.js";
@@ -94,7 +95,7 @@ test("a request that is held and then rejected has waited through the outage", a
   });
 });
 
-test("a defect is seen at a time within the trial that is named", async () => {
+longTest("a defect is seen at a time within the trial that is named", async () => {
   await expectTruth("diagnosis", {
     options: {
       mode: "leader",
@@ -225,7 +226,7 @@ test("a read is not early if the new leader has acknowledged the write of a clie
   });
 });
 
-test("replicas that differ do not show that no element is lost", async () => {
+longTest("replicas that differ do not show that no element is lost", async () => {
   await expectTruth("twin", {
     options: {
       mode: "leader",

@@ -89,7 +89,7 @@ longTest("a fault that is not promised is drawn on request, and known as such", 
   expect(drawMany(source, {}, 20).flatMap(listUnpromised)).toEqual([]);
 });
 
-test("deletes are drawn only for the reference store", async () => {
+longTest("deletes are drawn only for the reference store", async () => {
   const hasDeletes = ({ setting }: DrawnTest): boolean => "set workload.delete-rate" in setting;
   expect(drawMany(await defineStore({}), {}, 20).some(hasDeletes)).toBe(false);
   expect(

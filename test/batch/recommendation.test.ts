@@ -435,7 +435,7 @@ longTest(
   },
 );
 
-test("the legend of the page is a list of the words that the table has", async () => {
+longTest("the legend of the page is a list of the words that the table has", async () => {
   const report = sweep(QUORUM, [
     { setting: quorums(3, 1), ms: 2 },
     { setting: quorums(2, 2), ms: 4 },

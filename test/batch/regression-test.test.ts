@@ -120,7 +120,7 @@ tests:
   expect(describeTest(kept!.resolved)).toEqual(describeTest(failed!.resolved));
 });
 
-test("a walk keeps its actions, which another seed would draw differently", async () => {
+longTest("a walk keeps its actions, which another seed would draw differently", async () => {
   const resolved = await planWithSuite("database: etcd", { trials: "walk" });
   const kept = (await load(["database: etcd", ...(await write(resolved))!.lines].join("\n"))).at(
     -1,

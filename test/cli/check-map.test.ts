@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 import { expect, test } from "vitest";
 import { inTurn } from "../checker/history/in-turn.js";
+import { longTest } from "../support/long-tests.js";
 import { hideFolders, lastLine } from "../support/wording.js";
 import { freshDir, kvtest, kvtestHere, repoRoot } from "./kvtest.js";
 
@@ -56,7 +57,7 @@ test("the draft for events lists their names, to be replaced", async () => {
   expect((await checkWith(file, draft)).exitCode).toBe(254);
 });
 
-test("standard input gets a draft too, with nested fields", async () => {
+longTest("standard input gets a draft too, with nested fields", async () => {
   const { stderr } = await kvtest(
     ["check", "-"],
     repoRoot,

@@ -3,6 +3,7 @@
 import { existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
+import { longTest } from "../support/long-tests.js";
 import { expectStatus, hideFolders, lastLine } from "../support/wording.js";
 import { freshDir, kvtestHere } from "./kvtest.js";
 
@@ -43,7 +44,7 @@ test("a missing history exits with 254, and no file is written", async () => {
   expect(existsSync(join(dir, "missing.jsonl.html"))).toBe(false);
 });
 
-test("the title of a run's report names its database", async () => {
+longTest("the title of a run's report names its database", async () => {
   await kvtestHere(["run", "--simulate", "--time-limit", "1", "--seed", "1", "--out", dir]);
   expect(titleOf(join(dir, "latest", "report.html"))).toContain("register on reference");
 });

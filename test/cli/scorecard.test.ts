@@ -150,8 +150,9 @@ longTest(
     const pass = await kvtest(`${weak} durable`);
     const failure = await kvtest(`${weak} linearizable`);
 
-    for (const output of [pass, failure])
+    for (const output of [pass, failure]) {
       expect(output).toMatch(/lost writes +none +of \d+ writes/);
+    }
     expect(pass).toMatch(/^VALID [^]*\n {2}seen in +\w/);
   },
 );

@@ -387,7 +387,7 @@ longTest("a follower that passes writes on may acknowledge them in other words",
   expect((await runStore({ ...REFUSES_WITH_200, follower })).status).toBe("valid");
 });
 
-test("refusals with status 200 before the first election are waited out", async () => {
+longTest("refusals with status 200 before the first election are waited out", async () => {
   let refusals = 2;
   const leader: Follower = (data, request) =>
     request.method === "PUT" && refusals-- > 0
@@ -500,14 +500,17 @@ longTest("writes follow a new leader, and reach both leaders of a split brain", 
   );
 });
 
-test("a backend without the API is neither a replica that lags nor one that has diverged", async () => {
-  const backend: Follower = () => [404, "no route"];
-  const http = { read: { ...read, absent: [404, ...read.absent] } };
-  await expectRefusal({ http, follower: backend }, "use clientNodes: [ n1 ]");
-  expect((await runStore({ http, more: { clientNodes: ["n1"] }, follower: backend })).status).toBe(
-    "valid",
-  );
-});
+longTest(
+  "a backend without the API is neither a replica that lags nor one that has diverged",
+  async () => {
+    const backend: Follower = () => [404, "no route"];
+    const http = { read: { ...read, absent: [404, ...read.absent] } };
+    await expectRefusal({ http, follower: backend }, "use clientNodes: [ n1 ]");
+    expect(
+      (await runStore({ http, more: { clientNodes: ["n1"] }, follower: backend })).status,
+    ).toBe("valid");
+  },
+);
 
 longTest("a stale replica is a violation, not a mistake of the definition", async () => {
   const copy: Data = new Map();
@@ -563,7 +566,7 @@ longTest("a stale read after a redirect is blamed on the node that answered", as
 
 const AT_LEADER = { clientNodes: "leader", writeNodes: undefined };
 
-oneIn(4).each<[string, Follower, object?]>([
+longTest.each<[string, Follower, object?]>([
   ["refuses writes", refusesWrites],
   ["fails writes", () => [500, "read-only"]],
   ["redirects writes", (_, { path }) => [307, "", { location: `http://n1${path}` }]],
@@ -623,17 +626,20 @@ longTest(
   },
 );
 
-test("a node that is named for writes, and fails them all, keeps the run from passing", async () => {
-  const follower: Follower = (data, request) =>
-    request.method === "GET" ? answer(data, request) : [500, "oops"];
-  const { status, because } = await runStore({ follower, more: { writeNodes: ["n1", "n2"] } });
-  expect(status).toBe("unknown");
-  expect(because.replace(/\d+ operations?/, "# operations")).toMatchInlineSnapshot(
-    `"Inconclusive: n2 accepted no write: # operations ended with "error: HTTP 500 oops" (if that is intended, change writeNodes of the definition)."`,
-  );
-});
+longTest(
+  "a node that is named for writes, and fails them all, keeps the run from passing",
+  async () => {
+    const follower: Follower = (data, request) =>
+      request.method === "GET" ? answer(data, request) : [500, "oops"];
+    const { status, because } = await runStore({ follower, more: { writeNodes: ["n1", "n2"] } });
+    expect(status).toBe("unknown");
+    expect(because.replace(/\d+ operations?/, "# operations")).toMatchInlineSnapshot(
+      `"Inconclusive: n2 accepted no write: # operations ended with "error: HTTP 500 oops" (if that is intended, change writeNodes of the definition)."`,
+    );
+  },
+);
 
-test("a store that keeps writes and answers 503 is not accused", async () => {
+longTest("a store that keeps writes and answers 503 is not accused", async () => {
   let writes = 0;
   const lacksQuorum: Follower = (data, request) => {
     const reply = answer(data, request);

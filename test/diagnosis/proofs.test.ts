@@ -117,7 +117,7 @@ test.each([0, 1, 20])("a lock that had %i holders before is shown with its last"
   expect(lastTwo, proof!.text).toEqual([4 * count, 4 * count + 2]);
 });
 
-test("each weaker model forbids what is shown against it", () => {
+longTest("each weaker model forbids what is shown against it", () => {
   const models = Object.entries({ ...BRUTE, sequential: bruteSequential });
   const judgePrograms = (draw: Draw, operations: number) => {
     const [model, isAllowed] = oneOf(draw, models);

@@ -4,6 +4,7 @@ import { gzipSync } from "node:zlib";
 import { expect, test } from "vitest";
 import { readHistoryFile } from "../../src/directory/history-file.js";
 import { freshDir } from "../cli/kvtest.js";
+import { longTest } from "../support/long-tests.js";
 
 const lines = [
   '{"process":0,"type":"invoke","f":"write","key":"a","value":1}',
@@ -51,7 +52,7 @@ test("an empty file is an empty history or a problem", async () => {
   expect(await readHistoryFile(file("empty", ""), {})).toBeTypeOf("object");
 });
 
-test.each([
+longTest.each([
   ["gzip", gzipSync(Buffer.alloc(2 ** 28, "\n"))],
   // A frame of blocks that each repeat one byte 128 KiB times.
   [

@@ -6,6 +6,7 @@ import { FAULT_SETTINGS } from "../../src/config/faults.js";
 import { loadTest } from "../../src/config/load.js";
 import { requireResolved } from "../../src/config/resolve-test.js";
 import { defineTest, etcd, faults, type Test, workloads } from "../../src/index.js";
+import { longTest } from "../support/long-tests.js";
 
 async function plan(given: Test) {
   const loaded = await loadTest(given, ".");
@@ -53,7 +54,7 @@ test.each<[string, Test, Test]>([
   expect(await plan(preset)).toEqual(await plan(named));
 });
 
-test("a test extends a workload of kvtest with a checker", async () => {
+longTest("a test extends a workload of kvtest with a checker", async () => {
   const check = () => ({ status: "invalid", because: "never satisfied" }) as const;
   const workload = { ...workloads.bank({ accounts: 3 }), checkers: [{ name: "mine", check }] };
   const { verdict } = await runTest(

@@ -63,7 +63,7 @@ const passing = (name: string) => ({
   check: () => ({ status: "valid", because: "always" }) as const,
 });
 
-test("a checker of a user cannot take the place of a built-in one", async () => {
+longTest("a checker of a user cannot take the place of a built-in one", async () => {
   const stale = { ...SIMULATED, readFrom: "any", writeQuorum: 0, nemesis: ["partition"] } as const;
   const extend = (name: string) => ({
     ...stale,

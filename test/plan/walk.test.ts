@@ -172,7 +172,7 @@ test("a walk whose requests mostly go to an absent node still has a verdict", as
   expect((await judge({})).because).toMatch(/only 1 of \d+ operations succeeded/);
 });
 
-test("walks catch a leader that answers reads after it was replaced", async () => {
+longTest("walks catch a leader that answers reads after it was replaced", async () => {
   const { verdict } = await simulate({ mode: "raft", set: { bug: "raft-no-read-index" } });
   expect(verdict.status).toBe("invalid");
 });

@@ -9,7 +9,7 @@ import { runResolvedTest } from "../../src/harness/run-test.js";
 import type { JudgedHistory } from "../../src/run/result.js";
 import { freshDir, kvtest, kvtestHere } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
-import { longTest } from "../support/long-tests.js";
+import { longTest, oneIn } from "../support/long-tests.js";
 import { rounds } from "../support/rounds.js";
 
 const out = freshDir();
@@ -27,7 +27,7 @@ describe("the workload scan", () => {
   const simulateScans = (flags: object) =>
     simulateFlags({ workload: "scan", timeLimit: "2", seed: "1", ...flags });
 
-  longTest.each([
+  oneIn(7).each([
     { set: { isolation: "serializable" } },
     { set: { isolation: "repeatable-read" } },
     { set: { isolation: "snapshot-isolation" } },
@@ -41,7 +41,7 @@ describe("the workload scan", () => {
     expect([verdictOf(run, "isolation"), verdictOf(run, "converges")]).toEqual(["valid", "valid"]);
   });
 
-  test("tells repeatable read from serializable, which list-append cannot", async () => {
+  longTest("tells repeatable read from serializable, which list-append cannot", async () => {
     const flags = { set: { isolation: "repeatable-read" }, expect: "serializable" };
     expect((await simulateScans(flags)).verdict.because).toMatch(
       /not serializable: G(2|-single)[,.].* did not return /,

@@ -47,21 +47,24 @@ longTest(
   },
 );
 
-test("in every trial at an ordinary rate, every node gets writes of keys that nothing overwrites", async () => {
-  const { history } = await simulate({
-    mode: "abd",
-    nemesis: "partition",
-    timeLimit: 4,
-    rate: 400,
-  });
-  const writes = history.operations.filter(({ f, key }) => f !== "read" && key?.startsWith("o"));
+longTest(
+  "in every trial at an ordinary rate, every node gets writes of keys that nothing overwrites",
+  async () => {
+    const { history } = await simulate({
+      mode: "abd",
+      nemesis: "partition",
+      timeLimit: 4,
+      rate: 400,
+    });
+    const writes = history.operations.filter(({ f, key }) => f !== "read" && key?.startsWith("o"));
 
-  expect(new Set(writes.map(({ key }) => key)).size).toBe(writes.length);
-  for (const { from, to } of listTrials(history)) {
-    const own = writes.filter(({ invoked }) => from < invoked && invoked < to);
-    expect(new Set(own.map(({ node }) => node)).size).toBe(3);
-  }
-});
+    expect(new Set(writes.map(({ key }) => key)).size).toBe(writes.length);
+    for (const { from, to } of listTrials(history)) {
+      const own = writes.filter(({ invoked }) => from < invoked && invoked < to);
+      expect(new Set(own.map(({ node }) => node)).size).toBe(3);
+    }
+  },
+);
 
 test.each([1, 2, 3, 4])(
   "at a low rate, a dead majority is never called available (seed %i)",
@@ -73,7 +76,7 @@ test.each([1, 2, 3, 4])(
   },
 );
 
-test.each([10, 100])(
+longTest.each([10, 100])(
   "at %i operations a second, writes that only a wiped node had count as lost",
   async (rate) => {
     const { verdict } = await simulate({

@@ -82,7 +82,7 @@ longTest("writes that take five times as long as their interval are still sent",
   expect(write.unsent).toBeLessThan(0.1 * write.ok);
 });
 
-test("a long timeout does not hide that the other nodes have gone on", async () => {
+longTest("a long timeout does not hide that the other nodes have gone on", async () => {
   const options = "--mode raft --nodes 3 --rate 100 --timeout 10000 --time-limit 9 --faults";
   const { write } = await simulate(options, "at 1s pause leader for 8s");
   expect(write.longestOutageMs).toBeLessThan(3000);
@@ -162,11 +162,14 @@ test("a time in which the clients send nothing is no outage", async () => {
   }
 });
 
-test("transactions that only read are still sent while those that write are blocked", async () => {
-  const { read, write } = await simulate("--workload long-fork --rate 100", ...OUTAGE);
-  expectWithinTenth(write.longestOutageMs, 3000);
-  expect(read.duringFaults?.throughput).toBeGreaterThan(0.8 * 60);
-});
+longTest(
+  "transactions that only read are still sent while those that write are blocked",
+  async () => {
+    const { read, write } = await simulate("--workload long-fork --rate 100", ...OUTAGE);
+    expectWithinTenth(write.longestOutageMs, 3000);
+    expect(read.duringFaults?.throughput).toBeGreaterThan(0.8 * 60);
+  },
+);
 
 longTest("a leader that is cut off for 9 of 10 s misses all limits on its service", async () => {
   const suite = join(repoRoot, "test/run/write-outage.yaml");
@@ -253,7 +256,7 @@ longTest("after all nodes were killed, the time to recover is that of an electio
   ]).toEqual([1, 0]);
 });
 
-test("the clients of the nodes that are not cut off stay available", async () => {
+longTest("the clients of the nodes that are not cut off stay available", async () => {
   const place = "--mode quorum --nodes 3 --concurrency 12 --rate 200 --time-limit 6";
   const { write } = await simulate(place, "--faults", "at 2s isolate n3 for 3s");
   const findAvailability = (node: string) =>

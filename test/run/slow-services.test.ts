@@ -72,7 +72,7 @@ longTest.each([
   },
 );
 
-test("a store in which every second cas has a conflict keeps the limit", async () => {
+longTest("a store in which every second cas has a conflict keeps the limit", async () => {
   const store = createLyingStore(null);
   let requests = 0;
   const client = (library: Library): DatabaseClient => ({

@@ -143,27 +143,33 @@ longTest.each(["cas", "delete", "write"])(
   },
 );
 
-test("a store that stops for good during a read-back has not recovered", async () => {
+longTest("a store that stops for good during a read-back has not recovered", async () => {
   const verdict = await runStore((_, __, events) => events.some(({ f }) => f === "final"));
   expect(verdict).toMatch(/^invalid: 2\d s after .* serves no read/);
 });
 
-test("a store that has never served a key is not accused of failing to read it back", async () => {
-  const verdict = await runStore((_, __, ___, key) => key === "k0", { expect: "linearizable" });
-  expect(hideNumbers(expectStatus("unknown", verdict))).toMatchInlineSnapshot(
-    `"Inconclusive: the final reads did not succeed on n#, n#, n#: # operations ended with "unreachable: broken"; # planned fault never began."`,
-  );
-});
+longTest(
+  "a store that has never served a key is not accused of failing to read it back",
+  async () => {
+    const verdict = await runStore((_, __, ___, key) => key === "k0", { expect: "linearizable" });
+    expect(hideNumbers(expectStatus("unknown", verdict))).toMatchInlineSnapshot(
+      `"Inconclusive: the final reads did not succeed on n#, n#, n#: # operations ended with "unreachable: broken"; # planned fault never began."`,
+    );
+  },
+);
 
-test("a store whose leader has moved is not accused if its definition sends all writes to the former one", async () => {
-  const verdict = await runStore(
-    (node, f, events) => node === "n2" && f === "write" && hasEnded("kill", events),
-    {
-      writeNode: "n2",
-    },
-  );
-  expect(verdict).toMatch(/^unknown: .*no write succeeded/);
-});
+longTest(
+  "a store whose leader has moved is not accused if its definition sends all writes to the former one",
+  async () => {
+    const verdict = await runStore(
+      (node, f, events) => node === "n2" && f === "write" && hasEnded("kill", events),
+      {
+        writeNode: "n2",
+      },
+    );
+    expect(verdict).toMatch(/^unknown: .*no write succeeded/);
+  },
+);
 
 test("no trial follows one after which the clients were not served, even if the store is not to blame", async () => {
   const hasMoved = (node: string, f: string, events: readonly HistoryEvent[]): boolean =>

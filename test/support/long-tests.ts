@@ -21,8 +21,8 @@ export function oneIn(step: number) {
 const leaveOut = (): void => {};
 
 /**
- * `test` and `test.each` for tests that take half a second or more. They are left out rather than skipped,
- * because a skipped test means that the machine lacks something.
+ * `test` and `test.each` for tests that take about half a second or more. They are left out
+ * rather than skipped, because a skipped test means that the machine lacks something.
  */
 export const longTest = (
   hasAllRounds ? test : Object.assign(leaveOut, { each: () => leaveOut })

@@ -4,6 +4,7 @@ import { describe, expect, test } from "vitest";
 import { checkIsolation } from "../../../checker/check-isolation.js";
 import type { Json } from "../../../checker/history/event.js";
 import type { TxnHistory } from "../../../checker/history/transaction-columns.js";
+import { longTest } from "../../support/long-tests.js";
 import { fromEvents, lists, summary } from "./txns.js";
 
 describe("list-append: anomalies of single reads", () => {
@@ -152,7 +153,7 @@ describe("list-append: updates", () => {
   });
 });
 
-test("an incompatible order is counted for each key, and reads that agree are valid", () => {
+longTest("an incompatible order is counted for each key, and reads that agree are valid", () => {
   const keys = 2_500;
   const build = (other: readonly number[]): TxnHistory => {
     const values = Array.from({ length: keys }, (_, key): readonly Json[] => [

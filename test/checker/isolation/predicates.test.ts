@@ -184,90 +184,93 @@ const product = <Item>(choices: readonly (readonly Item[])[]): Item[][] =>
     [[]],
   );
 
-test("a level holds exactly if its axioms hold for some versions of the rows that were not returned", () => {
-  const counts = { holds: 0, violated: 0, phantoms: 0 };
-  const cases = drawn((draw, shorten) => {
-    const draws = new Draws(draw);
-    const txns = drawTransactions(draws, shorten);
-    return { txns, isLate: txns.map(() => draws.chance(0.5)) };
-  });
-  forAll(cases, rounds(600), ({ txns, isLate }) => {
-    const record = (all: readonly (readonly Step[])[]) => {
-      const ends = (late: boolean, i: number): TxnEvent[] =>
-        isLate[i] === late
-          ? [{ process: process(i), type: txns[i]!.type, f: "txn", value: all[i]! }]
+longTest(
+  "a level holds exactly if its axioms hold for some versions of the rows that were not returned",
+  () => {
+    const counts = { holds: 0, violated: 0, phantoms: 0 };
+    const cases = drawn((draw, shorten) => {
+      const draws = new Draws(draw);
+      const txns = drawTransactions(draws, shorten);
+      return { txns, isLate: txns.map(() => draws.chance(0.5)) };
+    });
+    forAll(cases, rounds(600), ({ txns, isLate }) => {
+      const record = (all: readonly (readonly Step[])[]) => {
+        const ends = (late: boolean, i: number): TxnEvent[] =>
+          isLate[i] === late
+            ? [{ process: process(i), type: txns[i]!.type, f: "txn", value: all[i]! }]
+            : [];
+        const process = (i: number): number =>
+          isLate[i]! || txns[i]!.type === "info" ? 10 + i : i % 2;
+        const begun = all.flatMap((value, i) => [
+          { process: process(i), type: "invoke", f: "txn", value },
+          ...ends(false, i),
+        ]);
+        return fromEvents([...begun, ...all.flatMap((_, i) => ends(true, i))], "rw-register");
+      };
+      const versions = (key: string): Json[] => [
+        null,
+        ...txns.flatMap(({ steps }) =>
+          steps.flatMap(([f, name, value]) => (f === "w" && name === key ? [value] : [])),
+        ),
+      ];
+      /** Each way to write a step as reads of single keys. */
+      const expand = (step: Step, hasMissed: boolean): Step[][] => {
+        if (step[0] === "w") return [[step]];
+        const rows = step[2] as { [key: string]: Json };
+        const missed = hasMissed
+          ? KEYS.filter(
+              (key) => !(key in rows) && versions(key).some((value) => selects(step, key, value)),
+            )
           : [];
-      const process = (i: number): number =>
-        isLate[i]! || txns[i]!.type === "info" ? 10 + i : i % 2;
-      const begun = all.flatMap((value, i) => [
-        { process: process(i), type: "invoke", f: "txn", value },
-        ...ends(false, i),
-      ]);
-      return fromEvents([...begun, ...all.flatMap((_, i) => ends(true, i))], "rw-register");
-    };
-    const versions = (key: string): Json[] => [
-      null,
-      ...txns.flatMap(({ steps }) =>
-        steps.flatMap(([f, name, value]) => (f === "w" && name === key ? [value] : [])),
-      ),
-    ];
-    /** Each way to write a step as reads of single keys. */
-    const expand = (step: Step, hasMissed: boolean): Step[][] => {
-      if (step[0] === "w") return [[step]];
-      const rows = step[2] as { [key: string]: Json };
-      const missed = hasMissed
-        ? KEYS.filter(
-            (key) => !(key in rows) && versions(key).some((value) => selects(step, key, value)),
-          )
-        : [];
-      const reads = missed.map((key) =>
-        versions(key)
-          .filter((value) => !selects(step, key, value))
-          .map((value): Step => ["r", key, value]),
-      );
-      return product([
-        ...Object.entries(rows).map(([key, value]): Step[] => [["r", key, value]]),
-        ...reads,
-      ]);
-    };
-    const listReadings = (hasMissed: boolean) =>
-      product(
-        txns.map(({ steps, type }) =>
-          product(steps.map((step) => expand(step, hasMissed && type === "ok"))),
+        const reads = missed.map((key) =>
+          versions(key)
+            .filter((value) => !selects(step, key, value))
+            .map((value): Step => ["r", key, value]),
+        );
+        return product([
+          ...Object.entries(rows).map(([key, value]): Step[] => [["r", key, value]]),
+          ...reads,
+        ]);
+      };
+      const listReadings = (hasMissed: boolean) =>
+        product(
+          txns.map(({ steps, type }) =>
+            product(steps.map((step) => expand(step, hasMissed && type === "ok"))),
+          ),
+        );
+      const readings = listReadings(true);
+      if (readings.length > 30) return;
+      const histories = readings.map((reading) => record(reading.map((steps) => steps.flat())));
+      const { status, details } = check(
+        record(
+          txns.map(({ steps }) =>
+            steps.map((step) => (Number(step[2]) > 100 ? ["delete", step[1], null] : step)),
+          ),
         ),
       );
-    const readings = listReadings(true);
-    if (readings.length > 30) return;
-    const histories = readings.map((reading) => record(reading.map((steps) => steps.flat())));
-    const { status, details } = check(
-      record(
-        txns.map(({ steps }) =>
-          steps.map((step) => (Number(step[2]) > 100 ? ["delete", step[1], null] : step)),
-        ),
-      ),
+      if (status === "unknown" || txns.every(({ steps }) => steps.every(([f]) => f === "w"))) {
+        return;
+      }
+      const violated = new Set([...details.not, ...details.alsoNot]);
+      for (const level of LEVELS) {
+        const holds = histories.some((one) => holdsByAxioms(one, level));
+        counts[holds ? "holds" : "violated"]++;
+        // The rows of one read have no order, so the level holds if it does for any order that the
+        // axioms assume.
+        if (level.rule === "monotonic" && !holds) continue;
+        expect(!violated.has(level.name), level.name).toBe(holds);
+      }
+      const items = record(listReadings(false)[0]!.map((steps) => steps.flat()));
+      const isRepeatable =
+        holdsByAxioms(items, LEVELS.at(-3)!) === true && !violated.has("read-committed");
+      expect(!violated.has("repeatable-read")).toBe(isRepeatable);
+      if (isRepeatable && violated.has("serializable")) counts.phantoms++;
+    });
+    expect(Math.min(counts.holds, counts.violated, 20 * counts.phantoms)).toBeGreaterThan(
+      rounds(200),
     );
-    if (status === "unknown" || txns.every(({ steps }) => steps.every(([f]) => f === "w"))) {
-      return;
-    }
-    const violated = new Set([...details.not, ...details.alsoNot]);
-    for (const level of LEVELS) {
-      const holds = histories.some((one) => holdsByAxioms(one, level));
-      counts[holds ? "holds" : "violated"]++;
-      // The rows of one read have no order, so the level holds if it does for any order that the
-      // axioms assume.
-      if (level.rule === "monotonic" && !holds) continue;
-      expect(!violated.has(level.name), level.name).toBe(holds);
-    }
-    const items = record(listReadings(false)[0]!.map((steps) => steps.flat()));
-    const isRepeatable =
-      holdsByAxioms(items, LEVELS.at(-3)!) === true && !violated.has("read-committed");
-    expect(!violated.has("repeatable-read")).toBe(isRepeatable);
-    if (isRepeatable && violated.has("serializable")) counts.phantoms++;
-  });
-  expect(Math.min(counts.holds, counts.violated, 20 * counts.phantoms)).toBeGreaterThan(
-    rounds(200),
-  );
-});
+  },
+);
 
 test("monotonic atomic view orders the steps of a transaction, but not the rows of one step", () => {
   const after = (reads: string) =>

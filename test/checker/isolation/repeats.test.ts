@@ -66,7 +66,7 @@ function listReadings(all: readonly TxnEvent[]): TxnEvent[][] {
   );
 }
 
-test("a level holds exactly if the axioms hold for some choice of writers", () => {
+longTest("a level holds exactly if the axioms hold for some choice of writers", () => {
   const counts = { holds: 0, violated: 0, ambiguous: 0 };
   forAll(smallEvents(workload, 3), rounds(1000), (all) => {
     const readings = all.length > 10 ? [] : listReadings(all);
@@ -256,7 +256,7 @@ function recordLong(count: number, staleAt: number, keys = 20): TxnEvent[] {
   return all;
 }
 
-test.each([
+longTest.each([
   [-1, "valid"],
   [700, "invalid"],
 ])("a long history with few values is decided: stale read at %i", (staleAt, status) => {

@@ -6,6 +6,7 @@ import { checkHistory } from "../../../checker/check-history.js";
 import { checkLinearizable } from "../../../checker/check-linearizable.js";
 import type { HistoryEvent } from "../../../checker/history/event.js";
 import { pairEvents } from "../../../checker/history/pair.js";
+import { longTest } from "../../support/long-tests.js";
 import { rounds } from "../../support/rounds.js";
 
 interface Call {
@@ -70,7 +71,7 @@ function hasOrder(left: readonly Call[], held: number | null): boolean {
 
 const WRITE: Call = { f: "write", outcome: "ok", from: 0, to: 1, start: 0, length: 0 };
 
-test("a run is linearizable exactly if some order explains its refusals too", () => {
+longTest("a run is linearizable exactly if some order explains its refusals too", () => {
   const call = fc.record({
     f: fc.constantFrom("read", "write", "cas", "cas", "delete"),
     outcome: fc.constantFrom("ok", "ok", "mismatch", "mismatch", "conflict", "timeout"),

@@ -4,6 +4,7 @@ import type { Operation } from "../../../checker/history/operation.js";
 import { checkFifoQueue } from "../../../checker/workload/queue.js";
 import { checkTotalQueue } from "../../../checker/workload/total-queue.js";
 import { drawn, forAll } from "../../support/drawn.js";
+import { longTest } from "../../support/long-tests.js";
 import { rounds } from "../../support/rounds.js";
 import { okRows } from "./ok-rows.js";
 import { generateHistory, historyOf, isLinearizable, VerdictCounts } from "./random-history.js";
@@ -55,7 +56,7 @@ const stepOf =
     return places.filter((i) => items[i] === result).map(without);
   };
 
-test("queue: the verdict agrees with trying all orders", () => {
+longTest("queue: the verdict agrees with trying all orders", () => {
   const answers = new VerdictCounts();
   forAll(queues({ maxErrorRate: 0.25, info: 0.1, bag: false }), rounds(12_000), (history) => {
     const { status } = checkFifoQueue(history);

@@ -267,13 +267,16 @@ const hasOldValue = (protocol: QuorumConfig, seed: number): boolean => {
   return nodes.some((node) => JSON.stringify(sim.health(node)).includes('"keys":1'));
 };
 
-test("a replica that missed a delete does not bring the value back, even if messages are reordered", () => {
-  const protocol = quorumConfig({ readRepair: false, antiEntropyMs: 10, tombstoneGcMs: 150 });
-  const seeds = Array.from({ length: rounds(100) }, (_, i) => i);
-  expect(seeds.filter((seed) => hasOldValue(protocol, seed))).toEqual([]);
-  const unconfirmed = { ...protocol, tombstoneConfirm: false } as const;
-  expect(seeds.filter((seed) => hasOldValue(unconfirmed, seed)).length).toBeGreaterThan(0);
-});
+longTest(
+  "a replica that missed a delete does not bring the value back, even if messages are reordered",
+  () => {
+    const protocol = quorumConfig({ readRepair: false, antiEntropyMs: 10, tombstoneGcMs: 150 });
+    const seeds = Array.from({ length: rounds(100) }, (_, i) => i);
+    expect(seeds.filter((seed) => hasOldValue(protocol, seed))).toEqual([]);
+    const unconfirmed = { ...protocol, tombstoneConfirm: false } as const;
+    expect(seeds.filter((seed) => hasOldValue(unconfirmed, seed)).length).toBeGreaterThan(0);
+  },
+);
 
 /**
  * The nodes write in turns, with the context of a read at the previous node. Returns the maximum
