@@ -76,6 +76,8 @@ const COMPUTING_OPTIONS = {
     FLAGS_OF_SHORT_RUNS: [...OPTIMIZE_LATER, NO_INLINING].join(" "),
     // These tests stay on this machine, and extra certificates delay each start of Node.js by 0.1 s.
     NODE_EXTRA_CA_CERTS: "",
+    // A variable with words of kvtest, for own-words.test.ts. It must be set before modules load.
+    JOB_NAME: "2 operations on 1 key",
   },
 };
 
@@ -102,8 +104,6 @@ const UNIT: TestUserConfig = {
         include: ["test/**/*.test.ts"],
         exclude: [...defaultExclude, ...(hasAllRounds ? [] : SEARCHES)],
         execArgv: [...SHARED_OPTIONS.execArgv, NO_INLINING],
-        // A variable with words of kvtest, for own-words.test.ts. It must be set before modules load.
-        env: { ...COMPUTING_OPTIONS.env, JOB_NAME: "2 operations on 1 key" },
       },
     },
   ],
