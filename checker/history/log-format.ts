@@ -13,8 +13,18 @@ import { ABSENT } from "./record-constants.js";
 import { Incomplete, Malformed } from "./scanner.js";
 import { INVOKE, NEMESIS, TRUE } from "./values.js";
 
-/** Matches the process and the type of an operation, which precede its f. */
-export const LOGGED = /(?:^|[\s:\]-]\s*)(\d+|:nemesis)\s+:(?:invoke|ok|fail|info)\s+:\S/;
+/**
+ * Matches the process and the type of an operation, and the beginning of its f. That is a keyword,
+ * a text or a list.
+ */
+export const LOGGED = /(?:^|[\s:\]-]\s*)(\d+|:nemesis)\s+:(?:invoke|ok|fail|info)\s+[:"[(]\S/;
+
+/** Matches the name of a logger at the end of the text that precedes its message. */
+const LOGGER = /([\w.-]+)(?::| -)\s*$/;
+
+/** Matches a message or a line that begins like an operation: any process, and then a type. */
+const BEGINS_LIKE_OPERATION =
+  /(?:^|\w(?::| -) )\s*(?::nemesis|["\w-])\S*\s+:(?:invoke|ok|fail|info)(?:\s+[^\s\d]|$)/;
 
 /** A message of jepsen.log. */
 export const MESSAGE =
@@ -38,6 +48,8 @@ export class LogFormat implements FormatReader {
    * an operation are other log messages. Null until the first operation.
    */
   #isLog: boolean | null = null;
+  /** The logger that printed the first operation. Its name depends on the version of Jepsen. */
+  #logger: string | null = null;
   /** The number of harmless lines without an operation. */
   #otherLineCount = 0;
   /** The lines before the first operation. They are classified once `#isLog` is known. */
@@ -68,6 +80,7 @@ export class LogFormat implements FormatReader {
     const at = text.indexOf(process, found.index);
     if (this.#isLog === null) {
       this.test = parseJepsenTest({ log: this.#preamble.map((first) => first.text).join("\n") });
+      this.#logger = LOGGER.exec(text.slice(0, at))?.[1] ?? null;
     }
     this.#isLog ??= at > 0;
     for (const { line, text: other } of this.#preamble.splice(0)) this.#takeOtherLine(line, other);
@@ -83,11 +96,11 @@ export class LogFormat implements FormatReader {
       this.#input.operations.lose(line, "a second test begins here (expected one test in a file)");
     }
 
-    // In a log, only the messages of jepsen.util are operations. In history.txt, every line is an
-    // operation, unless it continues the error message of the line before.
+    // In history.txt, every line is an operation, unless it continues the error message of the line
+    // before.
     const isDamaged =
       this.#isLog === true
-        ? /\bjepsen\.util\b.*:(?:read|write|cas|txn|invoke|ok|fail|info)\b/.test(text)
+        ? this.#mayBeLoggedOperation(text)
         : !this.#hasError || /^(?:\d+|:nemesis)\s+:|:(?:invoke|ok|fail|info)\s+:/.test(text);
     if (!isDamaged) {
       this.#otherLineCount++;
@@ -97,6 +110,14 @@ export class LogFormat implements FormatReader {
       line,
       `expected process, type, f and value, such as 0 :invoke :write 1: ${cut(text)}`,
     );
+  }
+
+  /** Whether a message looks like an operation, or has a part of one and comes from their logger. */
+  #mayBeLoggedOperation(text: string): boolean {
+    if (BEGINS_LIKE_OPERATION.test(text)) return true;
+
+    const isOfLogger = this.#logger !== null && text.includes(this.#logger);
+    return isOfLogger && /:(?:read|write|cas|txn|invoke|ok|fail|info)\b/.test(text);
   }
 
   #takeOperation(text: string): void {
