@@ -816,6 +816,13 @@ export class HistoryBuilder {
     return `line ${this.table.lines.buffer[event]}`;
   }
 
+  /** A name that is a list, such as `["net" :start]`, becomes its words: "net start". */
+  #nameFault(code: number): string {
+    const values = this.#values;
+    const words = values.lengthOf(code) > 0 ? values.itemsOf(code) : [code];
+    return Array.from(words, (word) => values.text(word)).join(" ");
+  }
+
   #nemesisEvent(record: HistoryRecord, event: number): NemesisEvent {
     const value = (code: number): Json => (code === ABSENT ? null : this.#values.value(code));
     const { f, phase, fault } = record;
@@ -826,7 +833,7 @@ export class HistoryBuilder {
     return {
       index: event,
       time: this.#time,
-      f: f === ABSENT ? "nemesis" : this.#values.text(f),
+      f: f === ABSENT ? "nemesis" : this.#nameFault(f),
       phase: value(phase),
       fault: value(fault),
       value: value(record.value),

@@ -56,6 +56,8 @@ export function faultsOf(events: readonly NemesisEvent[]): FaultEvent[] {
     events.find(({ f }) => f === "start" || f === "stop")?.f === "start" &&
     !events.some(({ f }) => f === "kill");
 
+  const firstEvents = new Map(events.map(({ f }, position) => [f, position] as const).reverse());
+
   for (let i = 0; i < events.length; i++) {
     const event = events[i]!;
     const { f, phase, fault } = event;
@@ -73,7 +75,7 @@ export function faultsOf(events: readonly NemesisEvent[]): FaultEvent[] {
 
     // `start-partition` has the verb "start" and the subject "partition". Other names have no verb,
     // and are their own subject. First, end the active faults that this operation ends.
-    const [, verb, subject = f] = START_OR_STOP.exec(f) ?? [];
+    const { verb, subject } = splitName(f, firstEvents);
     const endable = verb === "stop" ? [subject] : (lookUp(ENDS, f) ?? []);
     const ended = endable.filter((kind) => active.has(kind));
     for (const kind of ended) {
@@ -95,6 +97,25 @@ export function faultsOf(events: readonly NemesisEvent[]): FaultEvent[] {
     }
   }
   return faults;
+}
+
+/**
+ * Finds the verb and the subject in the name of an operation. A nemesis that is composed of several
+ * names its operations "net start" and "net stop". They begin and end a fault, unless the stop
+ * comes first. `firstEvents` has the position at which each name first occurs.
+ */
+function splitName(
+  f: string,
+  firstEvents: ReadonlyMap<string, number>,
+): { readonly verb: string | undefined; readonly subject: string } {
+  const [, part, partVerb] = /^(.+) (start|stop)$/.exec(f) ?? [];
+  const findFirst = (verb: string): number => firstEvents.get(`${part} ${verb}`) ?? Infinity;
+  if (part !== undefined && findFirst("start") < findFirst("stop")) {
+    return { verb: partVerb, subject: part };
+  }
+
+  const [, verb, subject = f] = START_OR_STOP.exec(f) ?? [];
+  return { verb, subject };
 }
 
 /** Faults that last until another operation ends them. */
