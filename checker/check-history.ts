@@ -345,20 +345,20 @@ function createJudge(
 }
 
 /**
- * An unknown verdict if nothing shows that the database came back after its last fault, or null.
+ * An unknown verdict if the database was asked after its last fault and never came back, or null.
+ * Many tests heal everything after their last operation. Such an end of a fault is no part of what
+ * was tested.
  */
 function findMissingRecovery(history: History): CheckResult<null> | null {
-  const end = history.faults.findLast(({ phase }) => phase === "end");
+  const { type, invoked } = columnsOf(history);
+  const lastInvoked = invoked.at(-1) ?? -1;
+  const end = history.faults.findLast(({ phase, index }) => phase === "end" && index < lastInvoked);
   if (end === undefined) return null;
 
-  const { type, invoked } = columnsOf(history);
   const later = type.filter((_, row) => invoked[row]! > end.index);
   if (later.includes(OK)) return null;
 
-  const seen =
-    later.length === 0
-      ? "no operation began"
-      : `${formatCount(later.length, "operation")} began and none succeeded`;
+  const seen = `${formatCount(later.length, "operation")} began and none succeeded`;
   const because = `after the last fault had ended (#${end.index}), ${seen}, so nothing shows that the database came back. --allow-untested accepts that.`;
   return {
     checker: "recovered",

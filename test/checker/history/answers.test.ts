@@ -241,10 +241,8 @@ test.each([
   expect(verdict.because).toMatchInlineSnapshot(
     `"Inconclusive: after the last fault had ended (#7), 2 operations began and none succeeded, so nothing shows that the database came back. --allow-untested accepts that."`,
   );
-  expect(after(fault)).toMatchObject({
-    status: "unknown",
-    because: expect.stringContaining("no operation began"),
-  });
+  expect(after(fault).status).toBe("valid");
+  expect(after(fault, refused, refused, fault).status).toBe("unknown");
   expect(after(fault, refused, inTurn("read nil -> 1")).status).toBe("valid");
   expect(after(inTurn("read nil"), fault, refused).status).toBe("invalid");
 });
