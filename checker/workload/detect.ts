@@ -1,6 +1,7 @@
 /** Detects the workload of a history from its operations. */
 
 import { isArray, isObject } from "../base/json.js";
+import { countEach } from "../base/lists.js";
 import { isExactNumber } from "../base/numbers.js";
 import type { IsolationOptions } from "../check-isolation.js";
 import type { Json } from "../history/event.js";
@@ -133,25 +134,28 @@ const readsAccounts = (history: History): boolean =>
   history.operations.some(({ result }) => !isArray(result) && result !== null);
 
 /**
- * Infers the options of a bank test. The total is that of the first complete read: if a later read
- * differs, one of the two is wrong in any case. The accounts are those of that read and of the
- * transfers, because an account without money may have no row. Accounts may not be overdrawn, as in
- * Jepsen's test.
+ * Infers the options of a bank test. The total is that of the first complete read that another read
+ * confirms, or else that of the very first. If two reads differ, one of them is wrong in any case.
+ * The accounts are those of that read and of the transfers, because an account without money may
+ * have no row. Accounts may not be overdrawn, as in Jepsen's test.
  */
 function bankOptionsOf({ operations }: History): BankOptions {
-  for (const { f, type, result } of operations) {
-    if (f !== "read" || type !== "ok" || result === null || typeof result !== "object") continue;
+  const reads = operations.flatMap(({ f, type, result }) => {
+    if (f !== "read" || type !== "ok" || result === null || typeof result !== "object") return [];
     const balances = Object.values<Json>(result);
-    if (balances.length === 0 || !balances.every(isExactNumber)) {
-      continue;
-    }
-    return {
-      accounts: [...new Set([...Object.keys(result), ...operations.flatMap(listNamedAccounts)])],
-      total: sumBalances(balances),
-      negative: false,
-    };
-  }
-  return { accounts: [], total: 0, negative: false };
+    if (balances.length === 0 || !balances.every(isExactNumber)) return [];
+    return { result, total: sumBalances(balances) };
+  });
+  const counts = countEach(reads.map(({ total }) => total));
+  const trusted = reads.find(({ total }) => counts.get(total)! > 1) ?? reads[0];
+  if (trusted === undefined) return { accounts: [], total: 0, negative: false };
+
+  const named = operations.flatMap(listNamedAccounts);
+  return {
+    accounts: [...new Set([...Object.keys(trusted.result), ...named])],
+    total: trusted.total,
+    negative: false,
+  };
 }
 
 const listNamedAccounts = ({ f, value }: Operation): readonly string[] =>

@@ -209,7 +209,7 @@ const IN_SUMMARY: readonly CheckerName[] = [
   "statistics",
 ];
 
-/** Describes the accounts according to their first read. */
+/** Says what is assumed about the accounts. */
 function describeBank({ accounts, total, negative }: BankOptions): string {
   const overdraft = negative
     ? "may be overdrawn"
