@@ -485,7 +485,7 @@ function confirmEmptyTexts(
   );
 }
 
-/** Returns the same verdict with its expectations undecided. */
+/** Returns the same verdict with its expectations undecided, and without a count of losses. */
 function leaveOpen(judged: Judged, because: string): Judged {
   const { expectedChecks } = judged.verdict;
   const verdicts = judged.verdict.verdicts.flatMap((verdict): RunVerdict["verdicts"] => {
@@ -495,7 +495,10 @@ function leaveOpen(judged: Judged, because: string): Judged {
     // What the other checkers found rests on the same reading.
     return verdict.checker === "statistics" ? [verdict] : [];
   });
-  return { ...judged, verdict: { ...judged.verdict, status: "unknown", because, verdicts } };
+  return {
+    ...judged,
+    verdict: { ...judged.verdict, status: "unknown", because, verdicts, lostWrites: null },
+  };
 }
 
 /**

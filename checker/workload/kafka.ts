@@ -79,7 +79,8 @@ export const checkKafka = (history: History): CheckResult<KafkaDetails> => {
   // the replays of the last one are final.
   const readBackFrom =
     history.run?.findLast(({ f }) => f === "read-back" || f === "final")?.index ?? -1;
-  const errors = [...logs].flatMap(([key, log]) => new LogCheck(key, log).run(readBackFrom));
+  const checks = Array.from(logs, ([key, log]) => new LogCheck(key, log, readBackFrom));
+  const errors = checks.flatMap((check) => check.run());
   const details = createDetails(sends, polls, logs, errors);
 
   const unsupported = sends.find(
@@ -93,7 +94,8 @@ export const checkKafka = (history: History): CheckResult<KafkaDetails> => {
   const invoked = errors
     .filter(({ kind }) => kind === "lost")
     .map(({ proof }) => proof[0]!.invoked);
-  const lostWrites = { count: invoked.length, possibly: 0, invoked };
+  const isMeasured = invoked.length > 0 || checks.every((check) => check.hasReadAll());
+  const lostWrites = isMeasured ? { count: invoked.length, possibly: 0, invoked } : undefined;
   const [first] = errors;
   if (first !== undefined) {
     const because = `${first.because} (${formatCounts(details)})`;
@@ -181,24 +183,33 @@ class LogCheck {
   readonly #key: string;
   readonly #log: Log;
   readonly #acknowledged: readonly Operation[];
+  readonly #finalReplays: readonly Poll[];
   /** The first observation of each offset. */
   readonly #byOffset = new Map<number, Observation>();
   readonly #errors = new Map<string, Finding>();
 
-  constructor(key: string, log: Log) {
+  /** Only the replays after the event `readBackFrom` show what is kept. */
+  constructor(key: string, log: Log, readBackFrom: number) {
     this.#key = key;
     this.#log = log;
     this.#acknowledged = log.sends.filter(({ type }) => type === "ok");
+
+    const finalFrom = log.sends.reduce((last, op) => Math.max(last, completionOf(op)), readBackFrom);
+    this.#finalReplays = log.polls.filter(({ op }) => op.f === "replay" && op.invoked > finalFrom);
   }
 
-  /** Only the replays after the event `readBackFrom` show what is kept. */
-  run(readBackFrom: number): readonly Finding[] {
+  /** Whether every acknowledged message was read, or would have been by a final replay. */
+  hasReadAll(): boolean {
+    return this.#finalReplays.length > 0 || this.#listMissing(this.#log.polls).length === 0;
+  }
+
+  run(): readonly Finding[] {
     this.#checkObservations();
     this.#checkSendOrder();
     const offsets = [...this.#byOffset.keys()].sort((a, b) => a - b);
     for (const poll of this.#log.polls) this.#checkPoll(poll, offsets);
     this.#checkCommitted(offsets);
-    this.#checkLost(readBackFrom);
+    this.#checkLost();
     return [...this.#errors.values()];
   }
 
@@ -315,21 +326,22 @@ class LogCheck {
     }
   }
 
-  #checkLost(readBackFrom: number): void {
-    const { sends, polls } = this.#log;
-    const finalFrom = sends.reduce((last, op) => Math.max(last, completionOf(op)), readBackFrom);
-    const replays = polls.filter(({ op }) => op.f === "replay" && op.invoked > finalFrom);
-    const [replay] = replays;
+  #checkLost(): void {
+    const [replay] = this.#finalReplays;
     if (replay === undefined) return;
 
-    const found = new Set(
-      replays.flatMap(({ messages }) => messages.map(([, message]) => canonical(message))),
-    );
-    for (const op of this.#acknowledged) {
-      if (found.has(canonical(op.value))) continue;
+    for (const op of this.#listMissing(this.#finalReplays)) {
       const what = `message ${format(op.value)} was acknowledged with offset ${Number(op.result)}, but is missing at the end`;
       this.#add("lost", what, [op, replay.op]);
     }
+  }
+
+  /** The acknowledged sends whose messages none of these polls returned. */
+  #listMissing(polls: readonly Poll[]): readonly Operation[] {
+    const found = new Set(
+      polls.flatMap(({ messages }) => messages.map(([, message]) => canonical(message))),
+    );
+    return this.#acknowledged.filter(({ value }) => !found.has(canonical(value)));
   }
 }
 

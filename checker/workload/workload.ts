@@ -5,7 +5,7 @@ import { addTo } from "../base/lists.js";
 import { formatCount } from "../base/text.js";
 import { checkIsolation, type IsolationOptions } from "../check-isolation.js";
 import type { DetailsByChecker } from "../checks.js";
-import type { History, Operation } from "../history/operation.js";
+import { endOf, type History, type Operation } from "../history/operation.js";
 import { columnsOf, withOperations } from "../history/operation-columns.js";
 import { type CheckResult, worstValidity } from "../verdict.js";
 import { checkBank } from "./bank.js";
@@ -23,7 +23,7 @@ import { checkMonotonic, type MonotonicOptions } from "./monotonic.js";
 import { checkFifoQueue } from "./queue.js";
 import { checkSet } from "./set.js";
 import { checkSetFull, type SetFullDetails } from "./set-full.js";
-import { checkTotalQueue } from "./total-queue.js";
+import { checkTotalQueue, type TotalQueueDetails } from "./total-queue.js";
 import { checkUniqueIds } from "./unique-ids.js";
 import { checkWatch } from "./watch.js";
 
@@ -64,17 +64,32 @@ const forEachKey =
     };
   };
 
-/** Adds the number of lost writes to the verdict, unless it is unknown. */
+/**
+ * Adds the number of lost writes to the verdict, unless it is unknown. That none is lost is said
+ * only if `hasReadAll`: the loss of any acknowledged write would have shown.
+ */
 const countingLosses =
   <Options, Details extends Pick<SetFullDetails, "lostCount" | "lostAt"> | null>(
     check: (history: History, options: Options) => CheckResult<Details>,
+    hasReadAll: (details: NonNullable<Details>, history: History) => boolean,
   ) =>
   (history: History, options: Options): CheckResult<Details> => {
     const verdict = check(history, options);
     if (verdict.status === "unknown" || verdict.details === null) return verdict;
     const { lostCount: count, lostAt: invoked } = verdict.details;
+    if (count === 0 && !hasReadAll(verdict.details, history)) return verdict;
     return { ...verdict, lostWrites: { count, possibly: 0, invoked } };
   };
+
+/** Whether each acknowledged element of a set was read, or would have been by a later read. */
+function hasReadSet({ neverReadCount }: SetFullDetails, { operations }: History): boolean {
+  const lastRead = operations.findLast(({ f, type }) => f === "read" && type === "ok");
+  const isAfterLastRead = (op: Operation): boolean =>
+    op.f !== "read" && op.type === "ok" && endOf(op) > (lastRead?.invoked ?? -1);
+  return neverReadCount === 0 || !operations.some(isAfterLastRead);
+}
+
+const hasEmptiedQueue = ({ remaining }: TotalQueueDetails): boolean => remaining === 0;
 
 /**
  * The checkers that decide one workload each, by its name. The second parameter has the options.
@@ -88,20 +103,20 @@ const CHECKERS = {
   "unique-ids": checkUniqueIds,
   counter: forEachKey(checkCounter),
   "pn-counter": forEachKey(checkPnCounter),
-  set: forEachKey(countingLosses(checkSet)),
-  "set-full": forEachKey(countingLosses(checkSetFull)),
+  set: forEachKey(countingLosses(checkSet, hasReadSet)),
+  "set-full": forEachKey(countingLosses(checkSetFull, hasReadSet)),
   queue: checkFifoQueue,
-  "total-queue": forEachKey(countingLosses(checkTotalQueue)),
+  "total-queue": forEachKey(countingLosses(checkTotalQueue, hasEmptiedQueue)),
   watch: checkWatch,
   lock: checkLock,
-  jobs: countingLosses(checkJobs),
+  jobs: countingLosses(checkJobs, hasEmptiedQueue),
   log: (history: History): CheckResult<KafkaDetails> => ({
     ...checkKafka(history),
     checker: "log",
   }),
   echo: checkEcho,
   kafka: checkKafka,
-  "eventual-set": forEachKey(countingLosses(checkEventualSet)),
+  "eventual-set": forEachKey(countingLosses(checkEventualSet, hasReadSet)),
   "eventual-counter": forEachKey(checkEventualCounter),
 };
 type Checkers = typeof CHECKERS;
