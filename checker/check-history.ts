@@ -221,7 +221,8 @@ export function checkHistory(given: GivenHistory, asked: CheckOptions = {}): Che
     judged = confirmValid(asRead, read, judge);
     if (builtIn === "kv") judged = confirmEmptyTexts(judged, read, judge);
   }
-  requireAllUsed(read, judged.verdict, builtIn);
+  // The steps of Kafka's operations name their logs, so further members cannot.
+  if (workload?.name !== "kafka") requireAllUsed(read, judged.verdict, builtIn);
 
   // If the user has named no workload, model or expectation, reads may have been meant to lag.
   const isDetected =
@@ -270,6 +271,9 @@ function listAssumptions(
   if (!isStartGiven && test.startsEmpty !== true) {
     assumptions.push(assumeInitial(proofOf(verdict), isObserved));
   }
+
+  // The checker of logs reports the shapes that it cannot read.
+  if (workload?.name === "kafka") return assumptions;
 
   const { names, initial } = columnsOf(history);
   const hasElements =

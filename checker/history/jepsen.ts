@@ -3,9 +3,7 @@
  * of some workloads.
  */
 
-import { addTo, countBelow } from "../base/lists.js";
-import type { Json } from "./event.js";
-import { OK, type OperationTable } from "./operation-columns.js";
+import type { OperationTable } from "./operation-columns.js";
 
 type StatedWorkload =
   (typeof MAELSTROM_WORKLOADS)[number][1] | "total-queue" | "set" | "set-full" | "pn-counter";
@@ -88,99 +86,13 @@ export function parseJepsenTest({ log = "", results = "", name = "" }): JepsenTe
   };
 }
 
-/**
- * Rewrites the operations of the workloads echo and kafka to those that kvtest records. Leaves all
- * others alone.
- */
-export function translateWorkloads(table: OperationTable): void {
-  const { names } = table.names;
-  if (names.includes("echo")) unwrapEchoes(table);
-  if (names.includes("send") && table.keys.names.length === 0) unwrapLogs(table);
-}
-
 /** Maelstrom records the whole reply `{type: "echo_ok", echo: X}`. This reduces it to X. */
-function unwrapEchoes({ count, values, value, result }: OperationTable): void {
+export function unwrapEchoes({ count, names, values, value, result }: OperationTable): void {
+  if (!names.names.includes("echo")) return;
+
   const [type, echoOk, echo] = ["type", "echo_ok", "echo"].map((word) => values.code(word));
   for (let row = 0; row < count; row++) {
     const reply = new Map(result[row] === value[row] ? null : values.entriesOf(result[row]!));
     if (reply.get(type!) === echoOk) result[row] = reply.get(echo!) ?? result[row]!;
-  }
-}
-
-/** The messages that one poll returned from one log. */
-interface PolledLog {
-  readonly log: string;
-  /** The code of the list of [offset, message] pairs. */
-  readonly messages: number;
-  readonly offsets: readonly number[];
-}
-
-/**
- * Rewrites the operations of Maelstrom's kafka workload, which have these forms:
- *
- *     [[:send key message]]  returns  [[:send key [offset message]]]
- *     [[:poll]]              returns  [[:poll {key [[offset message] ...]}]]
- *
- * The offset at which a poll began is not recorded, so it is inferred. A client continues after its
- * previous poll. After `assign` or a failed poll, the client may begin anywhere, but it must not
- * skip a message that nobody has polled.
- */
-function unwrapLogs(table: OperationTable): void {
-  const { count, values, value, result, key, f, names, type, process } = table;
-  const microOperation = (code: number, name: string): readonly number[] => {
-    const micro = values.lengthOf(code) === 1 ? values.itemsOf(values.member(code, 0)) : [];
-    return micro.length > 0 && values.value(micro[0]!) === name ? [...micro] : [];
-  };
-
-  /** What each successful poll returned, by row. */
-  const polls = new Map<number, readonly PolledLog[]>();
-  /** For each log, the offsets that any poll returned. */
-  const polled = new Map<string, number[]>();
-
-  // Unwrap the sends, and collect the offsets that the polls returned.
-  for (let row = 0; row < count; row++) {
-    const [, log, message] = microOperation(value[row]!, "send");
-    if (log !== undefined && message !== undefined) {
-      const [, , sent = message] = microOperation(result[row]!, "send");
-      key[row] = table.numberKey(log);
-      value[row] = message;
-      result[row] = values.itemsOf(sent)[0] ?? result[row]!;
-    }
-
-    const [, byKey] = type[row] === OK ? microOperation(result[row]!, "poll") : [];
-    if (byKey === undefined) continue;
-    const parts = (values.entriesOf(byKey) ?? []).map(([name, messages]) => {
-      const offsets = Array.from(values.itemsOf(messages), (pair) =>
-        Number(values.value(values.itemsOf(pair)[0] ?? pair)),
-      );
-      for (const offset of offsets) addTo(polled, values.text(name), offset);
-      return { log: values.text(name), messages, offsets };
-    });
-    polls.set(row, parts);
-  }
-  for (const offsets of polled.values()) offsets.sort((a, b) => a - b);
-
-  // Infer the offset at which each poll began. `positions` holds, by process and log, the offset at
-  // which the next poll continues.
-  const positions = new Map<number, Map<string, number>>();
-  for (let row = 0; row < count; row++) {
-    const parts = polls.get(row);
-    if (parts === undefined) {
-      if (names.names[f[row]!] !== "send") positions.delete(process[row]!);
-      continue;
-    }
-
-    const position = positions.get(process[row]!) ?? new Map<string, number>();
-    positions.set(process[row]!, position);
-    const logs = parts.flatMap(({ log, messages, offsets }): [string, Json][] => {
-      const [first] = offsets;
-      if (first === undefined) return [];
-      const all = polled.get(log)!;
-      const previousPolled = all[countBelow(all, first) - 1] ?? Math.min(first, 0) - 1;
-      const from = position.get(log) ?? previousPolled + 1;
-      position.set(log, offsets.at(-1)! + 1);
-      return [[log, { from, messages: values.value(messages) }]];
-    });
-    result[row] = values.code(Object.fromEntries(logs));
   }
 }

@@ -16,7 +16,7 @@ import { assignUnknownValues } from "./chosen-values.js";
 import { findRepeatedValues } from "./distinct-values.js";
 import { HistoryBuilder, type Irregularities } from "./history-builder.js";
 import { eachLine, type FormatReader, type Input } from "./input.js";
-import { type JepsenTest, translateWorkloads } from "./jepsen.js";
+import { type JepsenTest, unwrapEchoes } from "./jepsen.js";
 import { LOGGED, LogFormat, MESSAGE } from "./log-format.js";
 import { MicroOperations } from "./micro-operations.js";
 import { countClients, type History } from "./operation.js";
@@ -274,7 +274,7 @@ export class HistoryReader {
     const clients = countClients(rest.run);
     const found =
       transactions.count === 0 ? null : transactions.finish(table.columns(null, clients));
-    translateWorkloads(table);
+    unwrapEchoes(table);
     splitTuples(table, problems, records.hasCalls === true);
     const assigned = this.#options.keepResults === true ? 0 : assignUnknownValues(table);
     if (assigned > 0) {

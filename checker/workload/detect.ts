@@ -12,6 +12,7 @@ import { suggestModel } from "../history/suggest-model.js";
 import { transactionsOf } from "../history/transactions.js";
 import { type BankOptions, sumBalances } from "./bank.js";
 import { hasGrowingRows } from "./growing-rows.js";
+import { hasLogSteps } from "./log-steps.js";
 import type { SetFullOptions } from "./set-full.js";
 import type { TotalQueueOptions } from "./total-queue.js";
 import type { CheckableWorkload } from "./workload.js";
@@ -96,6 +97,7 @@ export function detectWorkload(
   if (has("drain") && has("enqueue")) return { name: "total-queue" };
   if (has("echo") && names.length === 1) return { name: "echo" };
   if (has("send") && has("poll")) return { name: "kafka" };
+  if (has("txn") && history.operations.some(hasLogSteps)) return { name: "kafka" };
   if (has("watch")) return { name: "watch" };
   if (has("acquire") && hasLeases(history, "acquire")) return { name: "lock" };
   if (has("take") && hasLeases(history, "take")) return { name: "jobs" };

@@ -4,7 +4,6 @@
  */
 
 import { sumBy } from "es-toolkit";
-import { isArray } from "../base/json.js";
 import { countBelow } from "../base/lists.js";
 import { formatCount } from "../base/text.js";
 import { canonical } from "../history/canonical.js";
@@ -25,6 +24,7 @@ import {
   unknownVerdict,
   unsupportedHistory,
 } from "./evidence.js";
+import { listLogSteps, type Poll } from "./log-steps.js";
 
 type KafkaErrorKind =
   | "phantom"
@@ -52,6 +52,8 @@ export interface KafkaDetails extends FindingDetails {
  * - `poll` returns for each key `{ from, committed?, messages: [[offset, message], ...] }`. `from`
  *   is the requested offset, and `committed` the committed offset if `from` was taken from it.
  * - `replay`: the same for polls from offset 0 until nothing new is returned.
+ * - Jepsen's lists of sends and polls, see `log-steps.ts`. Each step is checked, but not that the
+ *   steps of a transaction are atomic.
  *
  * Errors:
  *
@@ -71,8 +73,7 @@ export interface KafkaDetails extends FindingDetails {
  */
 export const checkKafka = (history: History): CheckResult<KafkaDetails> => {
   const checker = "kafka";
-  const sends = history.operations.filter(({ f }) => f === "send");
-  const polls = history.operations.flatMap(parsePolls);
+  const { sends, polls, problem } = listLogSteps(history);
   const logs = groupByKey(sends, polls);
 
   // A run replays the logs after each trial. A message may be lost after such a read-back, so only
@@ -83,13 +84,7 @@ export const checkKafka = (history: History): CheckResult<KafkaDetails> => {
   const errors = checks.flatMap((check) => check.run());
   const details = createDetails(sends, polls, logs, errors);
 
-  const unsupported = sends.find(
-    ({ type, result }) => type === "ok" && !Number.isSafeInteger(result),
-  );
-  if (unsupported !== undefined) {
-    const why = `the offset ${JSON.stringify(unsupported.result)} is not an integer below 2^53`;
-    return unsupportedHistory(checker, unsupported, why, details);
-  }
+  if (problem !== null) return unsupportedHistory(checker, problem.op, problem.why, details);
 
   const invoked = errors
     .filter(({ kind }) => kind === "lost")
@@ -112,41 +107,6 @@ export const checkKafka = (history: History): CheckResult<KafkaDetails> => {
   if (details.read === 0) return unknownVerdict(checker, "no message was read", details);
   const because = `all readers saw the ${formatCount(details.read, "message")} of ${formatCount(logs.size, "log")} in the same order`;
   return { status: "valid", checker, because, witness: [], details, lostWrites };
-};
-
-/** The part of a poll or replay that concerns one log. */
-interface Poll {
-  readonly op: Operation;
-  readonly key: string;
-  readonly from: number;
-  readonly committed: number | null;
-  readonly messages: readonly (readonly [offset: number, message: Json])[];
-}
-
-const parsePolls = (op: Operation): readonly Poll[] => {
-  const { f, type, result } = op;
-  const isPoll = type === "ok" && (f === "poll" || f === "replay");
-  if (!isPoll || result === null || typeof result !== "object") return [];
-
-  return Object.entries(result).flatMap(([key, part]: [string, Json]) => {
-    if (part === null || typeof part !== "object" || isArray(part)) return [];
-    const { from, committed, messages } = part;
-    if (typeof from !== "number" || messages === undefined || !isArray(messages)) return [];
-
-    const pairs = messages.flatMap((pair) => {
-      const [offset, message = null]: readonly Json[] = isArray(pair) ? pair : [];
-      return typeof offset === "number" ? [[offset, message] as const] : [];
-    });
-    return [
-      {
-        op,
-        key,
-        from,
-        committed: typeof committed === "number" ? committed : null,
-        messages: pairs,
-      },
-    ];
-  });
 };
 
 interface Log {
@@ -194,7 +154,10 @@ class LogCheck {
     this.#log = log;
     this.#acknowledged = log.sends.filter(({ type }) => type === "ok");
 
-    const finalFrom = log.sends.reduce((last, op) => Math.max(last, completionOf(op)), readBackFrom);
+    const finalFrom = log.sends.reduce(
+      (last, op) => Math.max(last, completionOf(op)),
+      readBackFrom,
+    );
     this.#finalReplays = log.polls.filter(({ op }) => op.f === "replay" && op.invoked > finalFrom);
   }
 

@@ -129,8 +129,20 @@ const CHECKED_DETAILS: {
   ) => CheckResult<DetailsByChecker[Name]>;
 } = CHECKERS;
 
-/** A client of a log also chooses where it continues to poll, or forgets that in a crash. */
-const OF_LOGS = ["send", "poll", "replay", "assign", "subscribe", "crash"];
+/**
+ * A client of a log also chooses where it continues to poll, or forgets that in a crash. Jepsen's
+ * `debug-topic-partitions` only logs the state of the servers.
+ */
+const OF_LOGS = [
+  "send",
+  "poll",
+  "txn",
+  "replay",
+  "assign",
+  "subscribe",
+  "crash",
+  "debug-topic-partitions",
+];
 const OF_SETS = ["add", "broadcast", "read"];
 const OF_QUEUES = ["enqueue", "dequeue", "drain"];
 

@@ -1,0 +1,185 @@
+/**
+ * Finds the sends and polls among the operations on logs. kvtest records each as an operation of
+ * its own (see `checkKafka`). In Jepsen and Maelstrom, an operation is a list of steps:
+ *
+ *     [:send key message]  returns  [:send key [offset message]]
+ *     [:poll]              returns  [:poll {key [[offset message] ...]}]
+ */
+
+import { isArray, isObject, type Json, sameJson } from "../base/json.js";
+import { addTo, countBelow } from "../base/lists.js";
+import { formatShort } from "../counterexample/counterexample.js";
+import { copyOperation, type History, type Operation } from "../history/operation.js";
+
+/** The part of a poll or replay that concerns one log. */
+export interface Poll {
+  readonly op: Operation;
+  readonly key: string;
+  readonly from: number;
+  readonly committed: number | null;
+  readonly messages: readonly (readonly [offset: number, message: Json])[];
+}
+
+export interface LogSteps {
+  /** Each has its log as the key, its message as the value, and its offset as the result. */
+  readonly sends: readonly Operation[];
+  readonly polls: readonly Poll[];
+  /** The first operation of which some part could not be read, or null. */
+  readonly problem: { readonly op: Operation; readonly why: string } | null;
+}
+
+/** Whether an operation is a list of steps that begins with a send or a poll. */
+export function hasLogSteps({ key, value }: Operation): boolean {
+  const [first] = key === null && isArray(value) ? value : [];
+  return isArray(first) && (first[0] === "send" || first[0] === "poll");
+}
+
+export function listLogSteps({ operations }: History): LogSteps {
+  const reader = new StepReader(operations.some(({ f }) => f === "subscribe"));
+  for (const op of operations) reader.take(op);
+  return { sends: reader.sends, polls: reader.listPolls(), problem: reader.problem };
+}
+
+/**
+ * Jepsen does not record the offset at which a poll began, so it is inferred. A client that has
+ * assigned itself its logs continues after its previous poll. After `assign` or a failure it may
+ * begin anywhere. So may a subscriber in every poll, because its group can move a log to another
+ * client and back at any time. But nobody may skip a message that no client has polled.
+ */
+class StepReader {
+  readonly sends: Operation[] = [];
+  problem: LogSteps["problem"] = null;
+  /** `from` is null if the poll may have begun anywhere. */
+  readonly #polls: (Omit<Poll, "from"> & { readonly from: number | null })[] = [];
+  /** Whether a client may be a subscriber unless it is known to have assigned itself its logs. */
+  readonly #hasGroups: boolean;
+  /** The processes whose latest choice of logs was a successful `assign`. */
+  readonly #assigned = new Set<number>();
+  /** By process and log, the offset at which the next poll continues. */
+  readonly #positions = new Map<number, Map<string, number>>();
+
+  constructor(hasGroups: boolean) {
+    this.#hasGroups = hasGroups;
+  }
+
+  take(op: Operation): void {
+    const { f, type, process } = op;
+    if (hasLogSteps(op)) this.#takeSteps(op);
+    else if (f === "send" && op.key !== null) this.#addSend(op);
+    else if (f === "send" || f === "txn") this.#refuse(op, op.value, "a list of sends and polls");
+    else if ((f === "poll" || f === "replay") && type === "ok") this.#takeWholePoll(op);
+
+    if (f === "assign" && type === "ok") this.#assigned.add(process);
+    if (f === "subscribe") this.#assigned.delete(process);
+    const hasPolled = type === "ok" && (f === "poll" || f === "txn");
+    if (f !== "send" && !hasPolled) this.#positions.delete(process);
+  }
+
+  listPolls(): readonly Poll[] {
+    const polled = new Map<string, number[]>();
+    for (const { key, messages } of this.#polls) {
+      for (const [offset] of messages) addTo(polled, key, offset);
+    }
+    for (const offsets of polled.values()) offsets.sort((a, b) => a - b);
+
+    return this.#polls.map((poll) => {
+      if (poll.from !== null) return { ...poll, from: poll.from };
+
+      const [first] = poll.messages[0]!;
+      const offsets = polled.get(poll.key)!;
+      const previous = offsets[countBelow(offsets, first) - 1];
+      return { ...poll, from: previous === undefined ? Math.min(first, 0) : previous + 1 };
+    });
+  }
+
+  #takeWholePoll(op: Operation): void {
+    for (const [key, part] of this.#listLogs(op, op.result)) {
+      const { from, committed, messages = null } = isObject(part) ? part : {};
+      if (typeof from !== "number") return this.#refuse(op, part, "from and messages");
+
+      this.#polls.push({
+        op,
+        key,
+        from,
+        committed: typeof committed === "number" ? committed : null,
+        messages: this.#listMessages(op, messages),
+      });
+    }
+  }
+
+  #takeSteps(op: Operation): void {
+    const steps = toList(op.value);
+    const answers = toList(op.result);
+    if (op.type === "ok" && answers.length !== steps.length) {
+      return this.#refuse(op, op.result, `an answer to each step of ${formatShort(op.value)}`);
+    }
+
+    for (const [i, step] of steps.entries()) {
+      const [name, ...operands] = toList(step);
+      const answer = toList(answers[i]);
+      if (name === "send" && operands.length === 2) this.#takeSend(op, operands, answer);
+      else if (name === "poll") this.#takePoll(op, answer);
+      else this.#refuse(op, step, "[send key message] or [poll]");
+    }
+  }
+
+  #takeSend(op: Operation, operands: readonly Json[], answer: readonly Json[]): void {
+    const [log = null, message = null] = operands;
+    const [offset = null] = toList(answer[2]);
+    if (op.type === "ok" && !sameJson(answer, ["send", log, [offset, message]])) {
+      return this.#refuse(op, answer, `the offset of ${formatShort(["send", log, message])}`);
+    }
+
+    const key = typeof log === "string" ? log : JSON.stringify(log);
+    this.#addSend(copyOperation(op, { f: "send", key, value: message, result: offset }));
+  }
+
+  #addSend(send: Operation): void {
+    if (send.type === "ok" && !Number.isSafeInteger(send.result)) {
+      const why = `the offset ${JSON.stringify(send.result)} is not an integer below 2^53`;
+      this.problem ??= { op: send, why };
+    }
+    this.sends.push(send);
+  }
+
+  /** An operation of unknown outcome may have received messages before it was given up. */
+  #takePoll(op: Operation, answer: readonly Json[]): void {
+    const [name, logs = null] = answer;
+    if (op.type === "fail" || (op.type === "info" && name !== "poll")) return;
+    if (name !== "poll" || answer.length > 2) return this.#refuse(op, answer, "[poll messages]");
+
+    const positions = this.#positions.get(op.process) ?? new Map<string, number>();
+    if (!this.#hasGroups || this.#assigned.has(op.process)) {
+      this.#positions.set(op.process, positions);
+    }
+    for (const [key, pairs] of this.#listLogs(op, logs)) {
+      const messages = this.#listMessages(op, pairs);
+      const [last] = messages.at(-1) ?? [];
+      if (last === undefined) continue;
+
+      this.#polls.push({ op, key, from: positions.get(key) ?? null, committed: null, messages });
+      positions.set(key, last + 1);
+    }
+  }
+
+  #listLogs(op: Operation, logs: Json): readonly (readonly [key: string, part: Json])[] {
+    if (isObject(logs)) return Object.entries(logs);
+    if (logs !== null) this.#refuse(op, logs, "messages by log");
+    return [];
+  }
+
+  #listMessages(op: Operation, pairs: Json): Poll["messages"] {
+    if (isArray(pairs) && pairs.every(isMessage)) return pairs;
+    if (pairs !== null) this.#refuse(op, pairs, "a list of [offset message]");
+    return [];
+  }
+
+  #refuse(op: Operation, found: Json, expected: string): void {
+    this.problem ??= { op, why: `${formatShort(found)} cannot be read (expected ${expected})` };
+  }
+}
+
+const toList = (value: Json | undefined): readonly Json[] => (isArray(value) ? value : []);
+
+const isMessage = (pair: Json): pair is Poll["messages"][number] =>
+  isArray(pair) && pair.length === 2 && Number.isSafeInteger(pair[0]);
