@@ -185,6 +185,11 @@ export class HistoryBuilder {
     return this.#events;
   }
 
+  /** Whether kvtest recorded the events that were taken so far. */
+  get isRun(): boolean {
+    return this.#nemesis.some(({ phase }) => phase === "run");
+  }
+
   /** Takes the next event. */
   take(record: HistoryRecord): void {
     const event = this.#events++;
@@ -333,6 +338,7 @@ export class HistoryBuilder {
     this.#missing = Math.max(0, this.#missing - leftOut);
     if (this.#missing > 0 && !this.isBroken) this.#checkMissing();
     if (this.#transactions.count > 0) this.#checkNonTransactions();
+    if (this.#transactions.count > 0 && !this.isRun) this.#checkKeysOfTransactions();
     return {
       missing: this.#missing,
       missingAt: this.#missingAt,
@@ -384,6 +390,19 @@ export class HistoryBuilder {
         `${this.#quote(value[row]!)} is no transaction (expected a list of [r, w or append, key, value])`,
       );
     }
+  }
+
+  /** The checkers know only the keys of the steps, so a key of the whole must not tell any apart. */
+  #checkKeysOfTransactions(): void {
+    const { transaction, key, keys, invoked, lines } = this.table;
+    if (keys.names.length < 2) return;
+
+    const row = transaction.view().findIndex((number, at) => number !== -1 && key[at] !== NO_KEY);
+    if (row === -1) return;
+    this.problems.add(
+      lines.buffer[invoked[row]!]!,
+      `this transaction has the "key" ${JSON.stringify(keys.names[key[row]!])} besides those of its steps (expected no key, or the value [key, transaction] if each key has data of its own)`,
+    );
   }
 
   /** Reports a record that is invalid in itself. */

@@ -3,12 +3,13 @@
  * transaction columns.
  *
  * A value is a transaction if it is a list of lists that begin with the name of a step, whatever
- * the operation is called.
+ * the operation is called. Among Jepsen's independent keys, the value is `[key transaction]`. Each
+ * independent key has registers or lists of its own, so the key of a step becomes `[key own]`.
  */
 
 import { isArray } from "../base/json.js";
 import { findPredicateProblem, parsePredicate, parseRows } from "../model/predicate.js";
-import { ISOLATION_STEPS, isPredicateStep } from "../model/signatures.js";
+import { ISOLATION_STEPS, isPredicateStep, isReadStep, isWriteStep } from "../model/signatures.js";
 import type { Json } from "./event.js";
 import { Ints } from "./growable.js";
 import type { HistoryRecord } from "./history-record.js";
@@ -25,7 +26,7 @@ import {
 } from "./scanner.js";
 import type { TransactionBuilder } from "./transaction-builder.js";
 import type { TransactionWorkload } from "./transaction-columns.js";
-import { ADD, APPEND, FAIL_WORD, INVOKE, NULL, OK_WORD, R, TXN, W } from "./values.js";
+import { ADD, APPEND, FAIL_WORD, INVOKE, NEMESIS, NULL, OK_WORD, R, TXN, W } from "./values.js";
 
 const OPEN_ROUND = 0x28;
 const CLOSE_ROUND = 0x29;
@@ -123,11 +124,42 @@ export class MicroOperations {
     return false;
   }
 
+  /** Whether a value is `[key transaction]`. Most values are rejected by their code alone. */
+  isKeyed(code: number): boolean {
+    if (code >= NULL || code === ABSENT) return false;
+    const { values } = this.#builder;
+    if (values.lengthOf(code) !== 2 || !values.isScalar(values.member(code, 0))) return false;
+
+    const steps = values.member(code, 1);
+    if (values.lengthOf(steps) < 1 || values.lengthOf(values.member(steps, 0)) < 2) return false;
+    const name = values.value(values.member(values.member(steps, 0), 0));
+    return name === "append" || isReadStep(name) || isWriteStep(name);
+  }
+
+  /** Returns the steps of `[key transaction]`, each with the independent key in its own key. */
+  #moveKeyIntoSteps(code: number): number {
+    const { values } = this.#builder;
+    const key = values.member(code, 0);
+    // New lists may move the members of all others, so these are copied first.
+    const steps = [...values.itemsOf(values.member(code, 1))].map((step) => {
+      const members = [...values.itemsOf(step)];
+      if (members.length < 2) return step;
+      members[1] = values.ofList([key, members[1]!], 0, 2);
+      return values.ofList(members, 0, members.length);
+    });
+    return values.ofList(steps, 0, steps.length);
+  }
+
   /**
    * Interprets the value of a record as a transaction, if it is one. An empty list is a transaction
    * only if f says so.
    */
   describe(record: HistoryRecord): void {
+    if (record.process !== NEMESIS && this.isKeyed(record.value)) {
+      record.value = this.#moveKeyIntoSteps(record.value);
+      record.f = TXN;
+    }
+
     const { value, type, f } = record;
     if (value === ABSENT) return;
     const { values } = this.#builder;

@@ -259,7 +259,7 @@ export class HistoryReader {
     const tolerated = truncated && this.#options.allowTruncatedTail === true ? 1 : 0;
     const assumed = records.hasCalls === true && problems.count === tolerated ? calls.finish() : [];
     const irregularities = operations.finish(map?.leftOut ?? 0);
-    const { table } = operations;
+    const { table, isRun } = operations;
 
     const refusal = (): ReadResult => ({
       ok: false,
@@ -307,7 +307,6 @@ export class HistoryReader {
       hasDeletes: micro.hasDeletes,
       hasEchoes: operations.hasEchoes && !operations.isJepsen,
     };
-    const isRun = (history.run?.length ?? 0) > 0;
     return {
       ok: true,
       format,

@@ -135,7 +135,8 @@ export class RecordReader {
       scanner.at = end;
     }
     // Transactions of calls stay values, because their events are created later.
-    if (record.f === TXN && !this.hasCalls) this.#micro.describe(record);
+    const mayBeTransaction = record.f === TXN || this.#micro.isKeyed(record.value);
+    if (mayBeTransaction && !this.hasCalls) this.#micro.describe(record);
   }
 
   /** Whether the record at the scanner's position has a start time. Keeps the position. */
