@@ -18,6 +18,7 @@ import {
 } from "./compare-values.js";
 import type { ConsistencyName } from "./consistency/models.js";
 import { assumeAbsentRows } from "./history/absent-rows.js";
+import { assumeMissingKeys } from "./history/error-answers.js";
 import { formatRecord } from "./history/from-code.js";
 import { assumeInitial, findInitialRows, type Initial, withInitial } from "./history/initial.js";
 import type { History } from "./history/operation.js";
@@ -218,7 +219,7 @@ export function checkHistory(given: GivenHistory, asked: CheckOptions = {}): Che
     const assumptions = listAssumptions(read, options, { ...asRead, workload });
     judged = confirmViolation(asRead, { history: read.history, assumptions, judge });
   } else if (asRead.verdict.status === "valid") {
-    judged = confirmValid(asRead, read, judge);
+    judged = confirmErrors(confirmValid(asRead, read, judge), read, judge);
     if (builtIn === "kv") judged = confirmEmptyTexts(judged, read, judge);
   }
   // The steps of Kafka's operations name their logs, so further members cannot.
@@ -473,6 +474,17 @@ function confirmValid(
     asRead,
     "the clock is too coarse to order the calls of each client, which may hide a violation: record finer times, or leave the clients out with --map",
   );
+}
+
+/** A pass must not rest on ignoring an error that may be an answer. */
+function confirmErrors(
+  judged: Judged,
+  { history, foreign }: ReadHistory,
+  judge: Readings["judge"],
+): Judged {
+  const strict = foreign === null ? null : assumeMissingKeys(history);
+  if (strict === null || judge(strict.history, true).verdict.status === "valid") return judged;
+  return leaveOpen(judged, strict.because);
 }
 
 /** A pass must not rest on two different answers that both stand for a missing key. */

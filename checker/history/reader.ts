@@ -14,6 +14,7 @@ import { formatCount } from "../base/text.js";
 import { CallTable } from "./calls.js";
 import { assignUnknownValues } from "./chosen-values.js";
 import { findRepeatedValues } from "./distinct-values.js";
+import { readErrorsAsAnswers } from "./error-answers.js";
 import { HistoryBuilder, type Irregularities } from "./history-builder.js";
 import { eachLine, type FormatReader, type Input } from "./input.js";
 import { type JepsenTest, unwrapEchoes } from "./jepsen.js";
@@ -276,6 +277,7 @@ export class HistoryReader {
       transactions.count === 0 ? null : transactions.finish(table.columns(null, clients));
     unwrapEchoes(table);
     splitTuples(table, problems, records.hasCalls === true);
+    if (!isRun) assumed.push(...readErrorsAsAnswers(table));
     const assigned = this.#options.keepResults === true ? 0 : assignUnknownValues(table);
     if (assigned > 0) {
       assumed.push(

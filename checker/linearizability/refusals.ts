@@ -25,8 +25,8 @@ import type { RegisterHistory } from "./register-history.js";
 
 /**
  * The refusals of each key, as successful operations with the result false. An error counts only in
- * a history that kvtest recorded. In a Jepsen history, `:fail` says only that an operation had no
- * effect.
+ * a history that kvtest recorded. For other files, `../history/error-answers.ts` decides which
+ * errors are answers.
  */
 export function findRefusals(history: History): ReadonlyMap<string | null, readonly Operation[]> {
   const columns = columnsOf(history);
