@@ -11,6 +11,7 @@
 
 import type { Json } from "../base/json.js";
 import { formatCount } from "../base/text.js";
+import { findAddress } from "./addresses.js";
 import { CallTable } from "./calls.js";
 import { assignUnknownValues } from "./chosen-values.js";
 import { findRepeatedValues } from "./distinct-values.js";
@@ -294,6 +295,9 @@ export class HistoryReader {
     for (const { notations } of map === null ? [records] : [map, records]) {
       for (const { line, message } of notations.listProblems(history)) problems.add(line, message);
     }
+    // In a run, such a text is what the database returned.
+    const address = isRun ? null : findAddress(history, this.#input.scanner.objects);
+    if (address !== null) problems.add(address.line, address.message);
     if (this.#options.distinctValues === true) {
       for (const { line, message } of findRepeatedValues(columnsOf(history))) {
         problems.add(line, message);

@@ -77,6 +77,8 @@ export class Scanner {
   isEdn = false;
   /** Receives the notation of each value. Null while the scanner reads anything but data. */
   notations: Notations | null = null;
+  /** The codes of the data that was written as `#object[class address text]`. */
+  readonly objects: number[] = [];
   /** The notation of the latest form that began with `#`. */
   #dispatched = "";
   /**
@@ -620,6 +622,7 @@ export class Scanner {
 
     const code = this.#form(this.bytes[at]!);
     this.#dispatched = `#${tag} ${this.#notationAt(at)}`;
+    if (tag === "object" && this.notations !== null) this.objects.push(code);
     if ((tag === "inst" || tag === "uuid") && this.bytes[at] === QUOTE) {
       return this.values.code(unifyTagged(tag, this.values.text(code)));
     }

@@ -211,6 +211,20 @@ export class Values {
     return decoded;
   }
 
+  /** The codes of the strings that begin with this ASCII character. Decodes none of them. */
+  listTextsFrom(character: string): number[] {
+    const byte = character.charCodeAt(0);
+    const codes: number[] = [];
+    for (let entry = 0; entry < this.count; entry++) {
+      const isLongText = this.#kind.buffer[entry] === TEXT && this.#length.buffer[entry]! > 2;
+      // The first byte of a string is its quote.
+      if (isLongText && this.#text.buffer[this.#start.buffer[entry]! + 1] === byte) {
+        codes.push(-1 - entry);
+      }
+    }
+    return codes;
+  }
+
   /** Strings as they are, other values as JSON. */
   text(code: number): string {
     const value = this.value(code);
