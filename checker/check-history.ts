@@ -8,7 +8,7 @@
  */
 
 import { memoize } from "./base/memoize.js";
-import { errorMessage, formatCount } from "./base/text.js";
+import { errorMessage, formatCount, formatList } from "./base/text.js";
 import { type NamedResults, nameResults } from "./checks.js";
 import {
   assumeEmptyAnswer,
@@ -27,6 +27,7 @@ import { formatProblem, type Problem } from "./history/problems.js";
 import { type ReadHistory, type ReadOptions, readHistory } from "./history/reader.js";
 import type { FindReading } from "./history/search-readings.js";
 import { suggestModel } from "./history/suggest-model.js";
+import { TIME_UNITS } from "./history/time-units.js";
 import { transactionsOf } from "./history/transactions.js";
 import { findUnusedAnswer, findUnusedCounts, findUnusedMember } from "./history/unused.js";
 import type { LevelName } from "./isolation/levels.js";
@@ -52,7 +53,7 @@ type Expected = CheckName | ConsistencyName | LevelName;
 /** The options of `kvtest check`. By default the history must have what its workload promises. */
 export interface CheckOptions
   extends Partial<Omit<JudgeOptions, "workload">>,
-    Pick<ReadOptions, "map"> {
+    Pick<ReadOptions, "map" | "timeUnit"> {
   /**
    * What must hold, such as "causal" or ["fresh", "converges"]. It replaces `expectedChecks` and
    * `consistency`.
@@ -94,10 +95,11 @@ type GivenHistory = string | Uint8Array | Iterable<object> | History | ReadHisto
  */
 export function loadHistory(given: GivenHistory, options: CheckOptions = {}): ReadHistory {
   if (typeof given === "string" || given instanceof Uint8Array) {
-    const { map, model, workload: { name } = {} } = options;
+    const { map, timeUnit, model, workload: { name } = {} } = options;
     const workload = name === "list-append" || name === "rw-register" ? name : undefined;
     const read = readHistory(given, {
       map,
+      timeUnit,
       workload,
       keepResults: typeof model === "object",
     });
@@ -189,6 +191,12 @@ export function checkHistory(given: GivenHistory, asked: CheckOptions = {}): Che
   const options =
     asked.expect === undefined ? asked : applyExpected(read, asked, [asked.expect].flat());
   const workload = chooseWorkload(read, options);
+
+  const hasLeases = workload?.name === "lock" || workload?.name === "jobs";
+  if (hasLeases && read.foreign?.lacksTimeUnit === true) {
+    const message = `the times have no unit, so it is not known when a lease ends (expected --time-unit with ${formatList(TIME_UNITS, "or")})`;
+    throw new HistoryError([{ line: 0, message }]);
+  }
 
   const { availability = read.test.availability, consistency } = options;
   const registerCheck = consistency === undefined ? "linearizable" : "consistency";

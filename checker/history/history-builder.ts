@@ -24,6 +24,7 @@ import { FAIL, INFO, NO_KEY, OK, OperationTable } from "./operation-columns.js";
 import { Pairing } from "./pair.js";
 import { Problems } from "./problems.js";
 import { ABSENT } from "./record-constants.js";
+import { NANOSECONDS, type TimeUnit } from "./time-units.js";
 import type { TransactionBuilder } from "./transaction-builder.js";
 import { describeOtherSteps } from "./transaction-columns.js";
 import {
@@ -77,6 +78,8 @@ export interface Irregularities {
   readonly backwards: number;
   /** The largest step backwards, in nanoseconds. */
   readonly backwardsNs: number;
+  /** Whether the file has different times, which only order its events because they have no unit. */
+  readonly lacksTimeUnit: boolean;
   /** Client names, and the numbers that were assigned to them. */
   readonly named: ReadonlyMap<string, number>;
   /** Number of clients that continued after an operation with an unknown outcome. */
@@ -87,6 +90,14 @@ export interface Irregularities {
   readonly unnamed: boolean;
   /** Number of skipped records by kind. */
   readonly skipped: ReadonlyMap<string, number>;
+}
+
+interface BuilderOptions {
+  readonly keepResults: boolean;
+  /** Whether the file contains all events, so that a missing index is a lost line. */
+  readonly isComplete: boolean;
+  /** Is asked at the first event. Returns null if the unit of the times is not known. */
+  readonly findTimeUnit: (hasIndex: boolean) => TimeUnit | null;
 }
 
 export class HistoryBuilder {
@@ -108,6 +119,7 @@ export class HistoryBuilder {
   readonly #micro: MicroOperations;
   readonly #transactions: TransactionBuilder;
   readonly #isComplete: boolean;
+  readonly #findTimeUnit: BuilderOptions["findTimeUnit"];
   /** Assigns a slot to each process. The following columns are indexed by slots. */
   readonly #processes = new Keys();
   /** The number that the process has in the history. */
@@ -151,6 +163,10 @@ export class HistoryBuilder {
   #nextIndex = 0;
   /** The time of the latest event. It never decreases, even if the times in the file do. */
   #time = 0;
+  /** The time of the file that becomes 0 in the history. */
+  #timeOrigin = 0;
+  /** Nanoseconds per unit of the file. Without a unit it is 0, so that the history has no times. */
+  #timeScale = 1;
 
   // The counters for `Irregularities`, which describes them.
   #missing = 0;
@@ -163,13 +179,12 @@ export class HistoryBuilder {
   /** Number of transactions without an invocation. */
   #completions = 0;
 
-  /** `isComplete` says that the file contains all events, so a missing index is a lost line. */
   constructor(
     values: Values,
     transactions: TransactionBuilder,
     micro: MicroOperations,
     problems: Problems,
-    { isComplete, keepResults }: { readonly keepResults: boolean; readonly isComplete: boolean },
+    { isComplete, keepResults, findTimeUnit }: BuilderOptions,
   ) {
     this.keepResults = keepResults;
     this.#values = values;
@@ -177,6 +192,7 @@ export class HistoryBuilder {
     this.#micro = micro;
     this.problems = problems;
     this.#isComplete = isComplete;
+    this.#findTimeUnit = findTimeUnit;
     this.table = new OperationTable(values);
     this.#dumpCode = values.code(DUMP);
   }
@@ -268,7 +284,7 @@ export class HistoryBuilder {
 
     const problem = this.#dumps.add({
       index,
-      time: this.#time,
+      time: this.#toNs(this.#time),
       process: Number(valueOf(record.process)),
       // `take` has validated the type.
       type: textOf(record.type) as EventType,
@@ -345,6 +361,7 @@ export class HistoryBuilder {
       firstIndex: this.#firstIndex,
       backwards: this.#backwards,
       backwardsNs: this.#backwardsNs,
+      lacksTimeUnit: this.#timeScale === 0 && this.#time > this.#timeOrigin,
       named,
       resumed: this.#resumed,
       completions: this.#completions,
@@ -430,6 +447,10 @@ export class HistoryBuilder {
       this.#firstIndex = index >= 0 ? index : 0;
       this.#nextIndex = this.#firstIndex;
       this.#time = this.#hasTime ? time : 0;
+      const unit = this.#findTimeUnit(this.#hasIndex);
+      this.#timeScale = unit === null ? 0 : NANOSECONDS[unit];
+      // Milliseconds since 1970 would lose their last digits as nanoseconds.
+      if (unit !== "ns") this.#timeOrigin = this.#time;
       if (this.#isComplete && this.#firstIndex !== 0) {
         this.#reportInconsistent(record, `"index" is ${index} (expected 0): lines are missing`);
       }
@@ -462,11 +483,15 @@ export class HistoryBuilder {
     } else {
       const by = this.#time - time;
       this.#backwards++;
-      this.#backwardsNs = Math.max(this.#backwardsNs, by);
+      this.#backwardsNs = Math.max(this.#backwardsNs, by * this.#timeScale);
       // The threads of Jepsen take the time before they append their event, so only its order of
       // events counts.
       if (!this.#hasIndex && !this.isJepsen) this.#reportOutOfOrder(record);
     }
+  }
+
+  #toNs(time: number): number {
+    return (time - this.#timeOrigin) * this.#timeScale;
   }
 
   #reportOutOfOrder(record: HistoryRecord): void {
@@ -603,9 +628,16 @@ export class HistoryBuilder {
   #addWithoutInvocation(record: HistoryRecord, event: number): void {
     const slot = record.process === ABSENT ? NO_SLOT : this.#findSlot(record);
     const process = slot === NO_SLOT ? this.#newNumber(null) : this.#processNumbers.buffer[slot]!;
-    const row = this.table.add(process, this.#nameOf(record), NO_KEY, NULL, event, this.#time);
+    const row = this.table.add(
+      process,
+      this.#nameOf(record),
+      NO_KEY,
+      NULL,
+      event,
+      this.#toNs(this.#time),
+    );
     this.table.completed[row] = event;
-    this.table.completedTime[row] = this.#time;
+    this.table.completedTime[row] = this.#toNs(this.#time);
     if (record.type === OK_WORD) this.table.type[row] = OK;
     else if (record.type === FAIL_WORD) this.table.type[row] = FAIL;
     else this.table.type[row] = INFO;
@@ -647,7 +679,7 @@ export class HistoryBuilder {
       );
     }
 
-    const row = this.table.add(process, f, key, value, event, this.#time);
+    const row = this.table.add(process, f, key, value, event, this.#toNs(this.#time));
     this.#openRow.buffer[slot] = row;
     this.#invokedF[slot] = record.f;
     this.#invokedKey[slot] = record.key;
@@ -678,8 +710,10 @@ export class HistoryBuilder {
     else if (type === FAIL_WORD) table.type[row] = FAIL;
     else table.type[row] = INFO;
     table.completed[row] = event;
-    table.completedTime[row] = this.#time;
-    if (!this.#hasIndex && record.time < table.invokedTime[row]!) this.#reportOutOfOrder(record);
+    table.completedTime[row] = this.#toNs(this.#time);
+    if (!this.#hasIndex && this.#toNs(record.time) < table.invokedTime[row]!) {
+      this.#reportOutOfOrder(record);
+    }
 
     const result = record.result === ABSENT ? record.value : record.result;
     table.result[row] = result === ABSENT ? NULL : result;
@@ -851,7 +885,7 @@ export class HistoryBuilder {
 
     return {
       index: event,
-      time: this.#time,
+      time: this.#toNs(this.#time),
       f: f === ABSENT ? "nemesis" : this.#nameFault(f),
       phase: value(phase),
       fault: value(fault),

@@ -28,6 +28,7 @@ import { RecordReader } from "./record.js";
 import { RecordFormat } from "./record-format.js";
 import { type RecordFunction, RecordMap } from "./record-map.js";
 import { PADDING, Scanner } from "./scanner.js";
+import type { TimeUnit } from "./time-units.js";
 import { TransactionBuilder } from "./transaction-builder.js";
 import type { TransactionWorkload, TxnHistory } from "./transaction-columns.js";
 import { splitTuples } from "./tuples.js";
@@ -54,6 +55,11 @@ export interface ReadOptions {
   readonly keepResults?: boolean;
   /** The kind of transactions. Default: detected from the first micro-operations. */
   readonly workload?: TransactionWorkload | undefined;
+  /**
+   * The unit of times that are numbers. Default: "ns" for Jepsen's events and for events with an
+   * `index`. Other times then only order the events, and give no durations.
+   */
+  readonly timeUnit?: TimeUnit | undefined;
   /** Accept a file that ends within an event, as left by a killed process. Default: false. */
   readonly allowTruncatedTail?: boolean;
   /**
@@ -103,6 +109,8 @@ export interface ForeignFile {
   readonly hasDeletes: boolean;
   /** Whether an update has its argument as its `result`. */
   readonly hasEchoes: boolean;
+  /** Whether the file has times that were left out of the history, because they have no unit. */
+  readonly lacksTimeUnit: boolean;
 }
 
 /** The history, or why the input is none. Reading never throws for invalid input. */
@@ -162,6 +170,7 @@ export class HistoryReader {
     const operations = new HistoryBuilder(values, transactions, micro, problems, {
       keepResults: options.keepResults ?? false,
       isComplete: options.isComplete ?? false,
+      findTimeUnit: (hasIndex) => this.#findTimeUnit(hasIndex),
     });
     const input = {
       scanner,
@@ -176,6 +185,15 @@ export class HistoryReader {
       ...input,
       map: options.map === undefined ? null : new RecordMap(options.map, input),
     };
+  }
+
+  /** The formats of kvtest, whose events have indexes, and of Jepsen define their unit. */
+  #findTimeUnit(hasIndex: boolean): TimeUnit | null {
+    const { records, operations } = this.#input;
+    if (records.hasDates) return "ns";
+
+    const isDefined = hasIndex || (operations.isJepsen && records.hasCalls !== true);
+    return this.#options.timeUnit ?? (isDefined ? "ns" : null);
   }
 
   /** Reads a row of a table that the caller has parsed, in place of `push`. It needs `map`. */
@@ -275,7 +293,12 @@ export class HistoryReader {
     const rest = operations.rest();
     const clients = countClients(rest.run);
     const found =
-      transactions.count === 0 ? null : transactions.finish(table.columns(null, clients));
+      transactions.count === 0
+        ? null
+        : {
+            ...transactions.finish(table.columns(null, clients)),
+            wasTimed: irregularities.lacksTimeUnit,
+          };
     unwrapEchoes(table);
     splitTuples(table, problems, records.hasCalls === true);
     if (!isRun) assumed.push(...readErrorsAsAnswers(table));
@@ -311,6 +334,7 @@ export class HistoryReader {
       strictOrder: calls.strictOrder,
       hasTypes: calls.hasTypes !== false,
       hasDeletes: micro.hasDeletes,
+      lacksTimeUnit: irregularities.lacksTimeUnit,
       hasEchoes: operations.hasEchoes && !operations.isJepsen,
     };
     return {
@@ -449,6 +473,10 @@ function notesOn(found: Irregularities): string[] {
     notes.push(
       `time goes back ${formatCount(found.backwards, "time")}, by up to ${by}; the order of the lines is used`,
     );
+  }
+
+  if (found.lacksTimeUnit) {
+    notes.push("the times have no unit, so they give no durations (state it with --time-unit)");
   }
 
   if (found.named.size > 0) {

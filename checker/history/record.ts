@@ -86,6 +86,8 @@ export class RecordReader {
    * it.
    */
   hasCalls: boolean | null = null;
+  /** Whether times are written as dates, which are read as nanoseconds. */
+  hasDates = false;
   /** The name by which this file calls each field. */
   readonly #spellings = new Map<number, string>();
   /** The time that is subtracted from all times; null until the first time is read. */
@@ -346,7 +348,9 @@ export class RecordReader {
   #time(): number {
     const scanner = this.#scanner;
     if (scanner.bytes[scanner.at] === QUOTATION_MARK) {
-      const digits = digitsOf(scanner.values.text(scanner.string()));
+      const text = scanner.values.text(scanner.string());
+      const digits = digitsOf(text);
+      this.hasDates ||= digits !== null && digits !== text;
       return digits === null ? Number.NaN : scanner.within(`${digits} `, () => this.#time());
     }
     if (this.origin !== null) return scanner.number(this.origin);

@@ -82,6 +82,8 @@ export interface TxnHistory {
   /** Nanoseconds, if the event is known. For display only. */
   readonly txnInvokedTime: Float64Array;
   readonly txnCompletedTime: Float64Array;
+  /** Set if the file had times without a unit. They are left out, but confirm its order. */
+  readonly wasTimed?: boolean;
   /** The micro-operations of transaction t are mopStart[t] .. mopStart[t] + mopCount[t] - 1. */
   readonly mopStart: Int32Array;
   readonly mopCount: Int32Array;
@@ -128,8 +130,9 @@ export interface TxnHistory {
  * Whether the transactions have neither invocations nor distinct times. The order of such a file
  * says nothing about real time, because it may list one session after another.
  */
-export const isUntimed = ({ txns, txnInvoked, txnCompletedTime }: TxnHistory): boolean =>
+export const isUntimed = ({ txns, txnInvoked, txnCompletedTime, wasTimed }: TxnHistory): boolean =>
   txns > 0 &&
+  wasTimed !== true &&
   txnInvoked.every(
     (event, txn) => event === NOT_INVOKED && txnCompletedTime[txn] === txnCompletedTime[0],
   );

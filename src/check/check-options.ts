@@ -10,6 +10,7 @@ import type { LinearizableOptions } from "../../checker/check-linearizable.js";
 import type { Json } from "../../checker/history/event.js";
 import { type Initial, parseInitial } from "../../checker/history/initial.js";
 import type { RecordFunction } from "../../checker/history/record-map.js";
+import { TIME_UNITS, type TimeUnit } from "../../checker/history/time-units.js";
 import { readExpected } from "../core/expectation.js";
 import { readInput } from "../core/inputs.js";
 import type { RunConfig } from "../core/test-spec.js";
@@ -25,6 +26,7 @@ export interface CheckFlags extends SubjectFlags {
   readonly verbose?: boolean;
   readonly allowUntested?: boolean;
   readonly map?: string;
+  readonly timeUnit?: string;
   readonly availability?: string;
 }
 
@@ -35,6 +37,7 @@ export interface CheckCommandOptions {
   /** The initial values of registers, or null for the default. */
   readonly initial: Initial | null;
   readonly map: RecordFunction | undefined;
+  readonly timeUnit: TimeUnit | undefined;
   readonly availability: number | undefined;
   readonly search: Pick<LinearizableOptions, "stepsMax" | "model" | "onViolation">;
   /** The configuration of the run, if `path` is a run directory; otherwise null. */
@@ -60,6 +63,7 @@ export async function readCheckOptions(
   if (!isKnown && flags.expect !== undefined) readExpected(flags.expect, false, problems);
 
   const map = await loadMap(flags.map, problems);
+  const timeUnit = readTimeUnit(flags.timeUnit, path, problems);
   const availability = readAvailability(flags.availability, problems);
   const initial = readInitial(flags.initial, problems);
   if (problems.length > 0) throw new UsageError("cannot check this history:", problems);
@@ -75,6 +79,7 @@ export async function readCheckOptions(
   return {
     subject,
     map,
+    timeUnit,
     availability,
     initial,
     search,
@@ -111,6 +116,28 @@ function readInitial(text: string | undefined, problems: string[]): Initial | nu
   }
   problems.push(`--initial ${text}: expected a file with a JSON object (key -> value)`);
   return null;
+}
+
+export const TIME_UNIT_OPTION = [
+  "--time-unit <unit>",
+  `the unit of the times in a file: ${TIME_UNITS.join(", ")}`,
+] as const;
+
+/** Reads `--time-unit` for the history at `path`, and adds what is wrong with it to `problems`. */
+export function readTimeUnit(
+  text: string | undefined,
+  path: string,
+  problems: string[],
+): TimeUnit | undefined {
+  if (text === undefined) return undefined;
+
+  const unit = TIME_UNITS.find((known) => known === text);
+  if (unit === undefined) {
+    problems.push(invalidValue("--time-unit", text, `expected one of ${TIME_UNITS.join(", ")}`));
+  } else if (isRunDirectory(path)) {
+    problems.push("--time-unit: has no effect on a run, whose times are in nanoseconds");
+  }
+  return unit;
 }
 
 export const MAP_OPTION = [

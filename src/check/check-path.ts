@@ -57,6 +57,7 @@ export async function checkPath(path: string, given: CheckFlags, warn: Warn): Pr
   const wanted = options.subject?.workload?.name;
   const readOptions: ReadOptions = {
     map: options.map,
+    timeUnit: options.timeUnit,
     workload: wanted === "list-append" || wanted === "rw-register" ? wanted : undefined,
     // A killed run may end in the middle of a line, but other files should not.
     allowTruncatedTail: run !== null,

@@ -4,7 +4,7 @@ import { Command } from "commander";
 import { CHECK_NAMES } from "../../checker/judge.js";
 import { MODEL_NAMES } from "../../checker/model/models.js";
 import { inputInWords } from "../check/check-input.js";
-import { type CheckFlags, MAP_OPTION } from "../check/check-options.js";
+import { type CheckFlags, MAP_OPTION, TIME_UNIT_OPTION } from "../check/check-options.js";
 import { type CheckedPath, checkPath } from "../check/check-path.js";
 import { CHECK_SETTINGS, CHECKABLE_NAMES } from "../check/check-subject.js";
 import { requireNoInput } from "../core/inputs.js";
@@ -62,6 +62,7 @@ export function checkCommand(): Command {
     .option("--json", "print the verdict as JSON")
     .option("--html <file>", "also write the report as a page")
     .optionsGroup(MORE_OPTIONS)
+    .option(...TIME_UNIT_OPTION)
     .option("--steps-max <steps>", "maximum steps of the search; then the verdict is unknown")
     .option(
       "--allow-untested",

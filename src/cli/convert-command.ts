@@ -8,7 +8,7 @@ import { Command } from "commander";
 import { OUTPUT_FORMATS, type OutputFormat, writeHistory } from "../../checker/history/convert.js";
 import { FORMATS } from "../../checker/history/reader.js";
 import { describeOperations, refusal } from "../check/check-input.js";
-import { loadMap, MAP_OPTION } from "../check/check-options.js";
+import { loadMap, MAP_OPTION, readTimeUnit, TIME_UNIT_OPTION } from "../check/check-options.js";
 import { writeOutput } from "../directory/create-run.js";
 import { RUN_FILES, recordRunAsInput } from "../directory/files.js";
 import { isRunDirectory, readHistoryFile } from "../directory/history-file.js";
@@ -17,6 +17,7 @@ import { hideStatus } from "./status.js";
 
 interface Flags {
   readonly map?: string;
+  readonly timeUnit?: string;
 }
 
 export function convertCommand(): Command {
@@ -24,6 +25,7 @@ export function convertCommand(): Command {
     .argument("<in>", "run directory or history in any format; - for standard input")
     .argument("<out>", "file to write, .jsonl or .edn; - for JSON lines on standard output")
     .option(...MAP_OPTION)
+    .option(...TIME_UNIT_OPTION)
     .addHelpText(
       "after",
       `
@@ -53,13 +55,18 @@ async function convert(
   if (input !== "-" && !existsSync(input)) problems.push(`${input}: no such file or directory`);
   const format = chooseFormat(output, problems);
   const map = await loadMap(flags.map, problems);
+  const timeUnit = readTimeUnit(flags.timeUnit, input, problems);
   if (problems.length > 0) throw new UsageError("cannot convert this history:", problems);
 
   const isRun = isRunDirectory(input);
   if (isRun) recordRunAsInput(input);
   const file = isRun ? join(input, RUN_FILES.history) : input;
   const kept = isRun || map !== undefined ? null : [];
-  const read = await readHistoryFile(file, { map, allowTruncatedTail: isRun }, kept ?? []);
+  const read = await readHistoryFile(
+    file,
+    { map, timeUnit, allowTruncatedTail: isRun },
+    kept ?? [],
+  );
   if (!read.ok) throw await refusal(file, read, kept);
   const { history } = read;
 

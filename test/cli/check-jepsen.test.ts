@@ -109,6 +109,13 @@ test("jepsen.log names the workload and the expectation", () => {
   expect(statusOf(logOf("-w lin-kv --bin x", txt("0 read [1 nil] -> [1 0]")))).toBe("invalid");
 });
 
+test("--time-unit states the unit of a file's times, and is validated", async () => {
+  const file = "src/docs/examples/histories/stale-read.jsonl";
+  expect(await check(file)).not.toContain("out of date");
+  expect(await check(file, "--time-unit", "s")).toContain("up to 10 s out of date");
+  expect(await check(file, "--time-unit", "h")).toContain("expected one of ns, us, ms, s");
+});
+
 function createStore(name: string, files: { readonly [name: string]: string }): string {
   const store = mkdtempSync(join(tmpdir(), "kvtest-store-"));
   onTestFinished(() => rmSync(store, { recursive: true }));

@@ -79,6 +79,7 @@ test("kvtest check has the options of checkHistory", () => {
     model: true,
     initial: true,
     map: true,
+    timeUnit: true,
     stepsMax: true,
     allowUntested: true,
     availability: true,

@@ -142,7 +142,7 @@ describe("calls with start and end times", () => {
         [1, 0, 2],
         [0, 1, 3],
       ],
-      [],
+      [expect.stringContaining("the times have no unit")],
     ]);
   });
 
@@ -167,6 +167,7 @@ describe("calls with start and end times", () => {
         ],
         [
           "1 operation began before or just as the previous one of the same client ended; each counts as a separate client",
+          "the times have no unit, so they give no durations (state it with --time-unit)",
           ""0 (2)" is client 1",
         ],
       ]
@@ -191,6 +192,7 @@ describe("calls with start and end times", () => {
         ],
         [
           "2 operations name no client; each counts as a separate client",
+          "the times have no unit, so they give no durations (state it with --time-unit)",
         ],
       ]
     `);
