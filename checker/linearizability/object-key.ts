@@ -19,6 +19,7 @@ import { builtInName, type Model } from "../model/model.js";
 import { openWithKey } from "../sentence.js";
 import { ModelAutomaton } from "./automaton.js";
 import type { Counterexample } from "./details.js";
+import { findDifferingReads } from "./differing-reads.js";
 import { KeyCheck } from "./key-check.js";
 import { TextAutomaton } from "./kv-automaton.js";
 import { findKvContradiction, type KvContradiction } from "./kv-contradiction.js";
@@ -54,6 +55,8 @@ export class ObjectKey extends KeyCheck {
   readonly #clash: readonly Operation[] | null = null;
   /** For a string that `checkText` has declined, two operations that contradict each other. */
   readonly #contradiction: KvContradiction | null = null;
+  /** For any built-in object that nothing else decides without a search, two reads that differ. */
+  readonly #differingReads: KvContradiction | null = null;
   readonly #createSecondCheck: CreateSecondCheck | undefined;
   /** The second check is undefined before its first turn, and null if this object has none. */
   #secondCheck: SecondCheck | null | undefined;
@@ -95,6 +98,10 @@ export class ObjectKey extends KeyCheck {
     }
 
     this.#monitor = answer === "declined" ? null : monitor;
+    if (answer === "declined" && builtInName(model) !== null) {
+      this.#differingReads = findDifferingReads(model, operations);
+      if (this.#differingReads !== null) answer = "invalid";
+    }
     if (answer === "declined") return;
     this.answer = answer;
     this.isOpen = false;
@@ -207,6 +214,13 @@ export class ObjectKey extends KeyCheck {
       };
     }
 
+    // If a short search also finds the violation, it can show which of the reads is wrong.
+    if (this.#differingReads !== null && !this.#locateViolation()) {
+      const { operations, pattern, because } = this.#differingReads;
+      const shown = operations.map(shownOperation);
+      return { key: this.key, because: prefix + because, operations: shown, pattern };
+    }
+
     // Shrinking may use half of the budget. The other half is left for the search for the causes.
     const shrinking = { left: budget.left / 2 };
     const spend = (steps: number): void => {
@@ -286,6 +300,18 @@ export class ObjectKey extends KeyCheck {
       budget,
     });
     return longestOrder === null ? example : { ...example, longestOrder };
+  }
+
+  /** Whether a short search finds the operation that no order passes. */
+  #locateViolation(): boolean {
+    const portfolio = new Portfolio(this.createInput());
+    if (portfolio.run(budgetForPart(this.#kept)) !== "invalid") return false;
+
+    this.stuckAt = portfolio.stuck!.position;
+    this.stuckState = portfolio.stuck!.state;
+    this.reached = portfolio.reached;
+    this.#refuteStretch(portfolio.steps);
+    return true;
   }
 
   /**

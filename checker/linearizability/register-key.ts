@@ -13,7 +13,7 @@ import { KeyCheck } from "./key-check.js";
 import type { SearchInput } from "./levels.js";
 import { findsOrder } from "./order.js";
 import { markRelevant, NONE, type RegisterHistory } from "./register-history.js";
-import { findImpossibleAfterReads, Sources } from "./sources.js";
+import { findContradictingReads, findImpossibleAfterReads, Sources } from "./sources.js";
 
 export class RegisterKey extends KeyCheck {
   readonly #history: RegisterHistory;
@@ -65,6 +65,7 @@ export class RegisterKey extends KeyCheck {
     else if (answer.kind === "invalid") this.#clash = answer.positions;
     else this.#clash = findImpossibleAfterReads(this.#history);
 
+    if (this.#clash.length === 0) this.#clash = findContradictingReads(this.#history);
     if (this.#clash.length > 0) this.answer = "invalid";
   }
 

@@ -194,3 +194,51 @@ export function findImpossibleAfterReads(history: RegisterNumbers): readonly num
   const required = clash.slice(-1).flatMap((read) => sources.required(read));
   return [...new Set([...clash, ...required].flatMap((i) => [i, findWitness(i)]))];
 }
+
+/**
+ * Finds two reads of different values with no write that could have come between them, such as two
+ * final reads that differ. Returns nothing if there are none.
+ *
+ * A value that was read has been in place at least from the last completion of its setters until
+ * the read began. No other value can be seen within that *span*. These are the forward zones of
+ * Gibbons and Korach (1997), for values that may be written several times. O(n log n).
+ */
+export function findContradictingReads(history: RegisterNumbers): readonly number[] {
+  const { from, to, start, end, valueCount } = history;
+
+  // For each value, when each of its setters began, and the last completion up to that setter.
+  const starts = Array.from({ length: valueCount }, (): number[] => []);
+  const lastEnds = Array.from({ length: valueCount }, (): number[] => []);
+  const reads: number[] = [];
+  for (let i = 0; i < from.length; i++) {
+    if (from[i] !== NONE && end[i] !== Number.POSITIVE_INFINITY) reads.push(i);
+    if (to[i] === NONE) continue;
+
+    const ends = lastEnds[to[i]!]!;
+    starts[to[i]!]!.push(start[i]!);
+    ends.push(Math.max(end[i]!, ends.at(-1) ?? Number.NEGATIVE_INFINITY));
+  }
+
+  // The event by which the value of each read was in place. Without a setter, it is the initial one.
+  const inPlaceBy = new Float64Array(from.length);
+  for (const i of reads) {
+    const begun = countBelow(starts[from[i]!]!, end[i]!);
+    inPlaceBy[i] = Math.min(end[i]!, begun === 0 ? -1 : lastEnds[from[i]!]![begun - 1]!);
+  }
+
+  // Visit the reads in order of invocation. `longest` is the read whose span ends last among the
+  // spans that have begun.
+  const spans = reads.filter((i) => inPlaceBy[i]! < start[i]!);
+  spans.sort((a, b) => inPlaceBy[a]! - inPlaceBy[b]!);
+  let begunSpans = 0;
+  let longest = NONE;
+  for (const i of reads) {
+    for (; begunSpans < spans.length && inPlaceBy[spans[begunSpans]!]! < start[i]!; begunSpans++) {
+      // Positions are in order of invocation, and a span ends with the invocation of its read.
+      longest = Math.max(longest, spans[begunSpans]!);
+    }
+    const isInSpan = longest !== NONE && inPlaceBy[i]! < start[longest]!;
+    if (isInSpan && from[longest] !== from[i]) return [i, longest];
+  }
+  return [];
+}

@@ -175,8 +175,9 @@ describe("the verdict", () => {
 
   test("is unknown with an exhausted budget, and counts the undecided keys", () => {
     const verdict = checkLinearizable(
-      historyOfPicture(`0: |---w1---| |-w1-| |-w2-| |-r1-|
-                        1:    |-w2-| |---w1----------| |-r2-|`),
+      historyOfPicture(`0: |-w1-?
+                        1:        |-w2-| |-r2-| |-r1-| |-w3-| |-r3-| |-r1-|
+                        2: |-w1-|`),
       { stepsMax: 0 },
     );
     expect(verdict.status).toBe("unknown");
