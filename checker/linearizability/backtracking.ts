@@ -29,6 +29,11 @@ const ROOT = 0;
 const NONE = -1;
 /** Work is counted in looks at an operation or a node. This many looks make one step. */
 const LOOKS_PER_STEP = 16;
+/**
+ * The most memory for each number of the nodes. It is needed when the nodes and their hash table
+ * double, because the old arrays then exist beside the new ones.
+ */
+const PEAK_PER_NUMBER = 3.5;
 
 export class Backtracking implements Searcher {
   answer: Answer = "unknown";
@@ -36,7 +41,6 @@ export class Backtracking implements Searcher {
   stuckAt = NONE;
   stuckState = 0;
   readonly #input: SearchInput;
-  readonly #numbersMax: number;
   readonly #count: number;
   /**
    * The events that are not placed, as a doubly linked ring. With n operations, the invocation of
@@ -65,11 +69,10 @@ export class Backtracking implements Searcher {
   #unplacedCompleted = 0;
   #looks = 0;
 
-  constructor(input: SearchInput, numbersMax = NUMBERS_MAX) {
+  constructor(input: SearchInput) {
     const { automaton, start, end } = input;
     const n = automaton.classOf.length;
     this.#input = input;
-    this.#numbersMax = numbersMax;
     this.#count = n;
     this.#next = new Int32Array(2 * n + 1);
     this.#previous = new Int32Array(2 * n + 1);
@@ -128,7 +131,12 @@ export class Backtracking implements Searcher {
     return order.reverse();
   }
 
-  run(stepsMax: number): Answer {
+  get weight(): number {
+    return PEAK_PER_NUMBER * this.#nodes.length;
+  }
+
+  run(stepsMax: number, numbersMax = NUMBERS_MAX): Answer {
+    const { automaton } = this.#input;
     const until = this.#looks + stepsMax * LOOKS_PER_STEP;
     const head = 2 * this.#count;
     while (this.answer === "unknown" && !this.exhausted && this.#looks < until) {
@@ -136,6 +144,7 @@ export class Backtracking implements Searcher {
       else if (this.#advance()) this.#resume = head;
       else if (this.#current === ROOT) this.answer = "invalid";
       else this.#takeBack();
+      this.exhausted = this.weight + automaton.weight > numbersMax;
     }
     return this.answer;
   }
@@ -217,7 +226,6 @@ export class Backtracking implements Searcher {
     nodes.push(hash);
     const isTableHalfFull = 2 * nodes.length > WIDTH * mask;
     if (isTableHalfFull) this.#growTable();
-    this.exhausted = nodes.buffer.length + this.#table.length + automaton.weight > this.#numbersMax;
 
     this.#current = node;
     this.#placedHash ^= hashPosition(i);

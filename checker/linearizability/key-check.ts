@@ -6,7 +6,7 @@ import { Backtracking } from "./backtracking.js";
 import type { Counterexample } from "./details.js";
 import type { SearchInput } from "./levels.js";
 import { Portfolio } from "./portfolio.js";
-import type { Answer } from "./search.js";
+import { type Answer, NUMBERS_MAX } from "./search.js";
 
 export abstract class KeyCheck {
   abstract readonly key: string | null;
@@ -24,6 +24,11 @@ export abstract class KeyCheck {
   /** One of the states in which the search arrived at that operation. */
   protected stuckState: unknown;
   #search: Portfolio | null = null;
+
+  /** The memory that the search leaves for another one beside it, in units of 4 bytes. */
+  protected get numbersLeft(): number {
+    return NUMBERS_MAX - (this.#search?.weight ?? 0);
+  }
 
   protected abstract createInput(): SearchInput;
 

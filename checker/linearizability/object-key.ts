@@ -169,7 +169,7 @@ export class ObjectKey extends KeyCheck {
       );
       if (stretch === null) return;
 
-      const portfolio = new Portfolio(this.createInput(stretch, until));
+      const portfolio = new Portfolio(this.createInput(stretch, until), this.numbersLeft);
       portfolio.run(limit - this.steps);
       this.steps += portfolio.steps;
       if (portfolio.answer !== "invalid") continue;

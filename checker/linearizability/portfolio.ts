@@ -12,11 +12,11 @@
  *   because the other searches keep trying every subset of the operations that never took effect.
  */
 
-import { minBy } from "es-toolkit";
+import { minBy, sumBy } from "es-toolkit";
 import { RegisterAutomaton } from "./automaton.js";
 import { Backtracking } from "./backtracking.js";
 import { Levels, type SearchInput } from "./levels.js";
-import { type Answer, Search, type Searcher } from "./search.js";
+import { type Answer, NUMBERS_MAX, Search, type Searcher } from "./search.js";
 
 /** One of the searches. It is created when it has its first turn. */
 interface Member {
@@ -36,6 +36,11 @@ const TURN_STEPS = 10_000;
 const FIRST_TURN_STEPS = 100;
 /** Steps per operation before the second kind of search starts. Most histories need fewer. */
 const HEAD_START = 50;
+/**
+ * A search may take this share of the memory that the others leave. The rest lets the others go on
+ * when it is exhausted, and leaves room for garbage.
+ */
+const MEMORY_SHARE = 0.7;
 
 export class Portfolio {
   answer: Answer = "unknown";
@@ -44,10 +49,15 @@ export class Portfolio {
   /** The operation that no order has passed so far, and a state in which an order ends there. */
   stuck: { readonly position: number; readonly state: unknown } | null = null;
   readonly #input: SearchInput;
+  readonly #numbersMax: number;
   #members: readonly Member[];
+  /** The weight of the searches that have ended. The garbage collector may free it much later. */
+  #endedWeight = 0;
 
-  constructor(input: SearchInput) {
+  /** `numbersMax` is the memory for all searches together, in units of 4 bytes. */
+  constructor(input: SearchInput, numbersMax = NUMBERS_MAX) {
     this.#input = input;
+    this.#numbersMax = numbersMax;
 
     // The two late searches of the whole input share their levels.
     let levels: Levels | undefined;
@@ -81,6 +91,12 @@ export class Portfolio {
     this.#members = members;
   }
 
+  /** The memory of all searches and their states, in units of 4 bytes. */
+  get weight(): number {
+    const ofSearches = sumBy(this.#members, ({ search }) => search?.weight ?? 0);
+    return ofSearches + this.#endedWeight + this.#input.automaton.weight;
+  }
+
   /** Whether all exact searches ran out of memory. */
   get exhausted(): boolean {
     return !this.#members.some(({ proves }) => proves === "both");
@@ -101,8 +117,10 @@ export class Portfolio {
       const stepsBefore = member.search?.steps ?? 0;
       member.search ??= member.create();
       const { search } = member;
+      const weightOfOthers = this.weight - search.weight - this.#input.automaton.weight;
       const answer = search.run(
         Math.min(TURN_STEPS, until - this.steps, FIRST_TURN_STEPS + stepsBefore),
+        MEMORY_SHARE * (this.#numbersMax - weightOfOthers),
       );
       this.steps += search.steps - stepsBefore;
 
@@ -118,6 +136,7 @@ export class Portfolio {
 
       if (answer !== "unknown" || search.exhausted) {
         this.#members = this.#members.filter((one) => one !== member);
+        this.#endedWeight += search.weight;
       }
     }
 

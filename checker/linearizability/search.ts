@@ -42,8 +42,6 @@ export interface SearchOptions {
    * make hopeless searches long.
    */
   readonly unlimited?: boolean;
-  /** Memory limit for configurations, levels and states, in units of 4 bytes. */
-  readonly numbersMax?: number;
   /** Levels of the same input, created by another search. */
   readonly levels?: Levels;
 }
@@ -62,8 +60,13 @@ export interface Searcher {
   readonly stuckState: number;
   /** Index of the completion up to which an order was found. */
   readonly reached: number;
-  /** Continues until the answer is known or `stepsMax` further steps are used. */
-  run(stepsMax: number): Answer;
+  /** The memory that the search holds, without the states of the automaton, in units of 4 bytes. */
+  readonly weight: number;
+  /**
+   * Continues until the answer is known or `stepsMax` further steps are used. The search is
+   * exhausted once its weight and that of the automaton together exceed `numbersMax`.
+   */
+  run(stepsMax: number, numbersMax?: number): Answer;
 }
 
 /** What the search stores for a level. */
@@ -72,11 +75,13 @@ interface LevelMemory {
   readonly tried: Antichain;
   /** Those configurations that have not been expanded yet. */
   readonly waiting: Configuration[];
+  /** The size of all this, in units of 4 bytes. */
+  weight: number;
 }
 
 /** The slot of an operation with an unknown outcome, which has no bit of its own. */
 const CRASHED = -1;
-/** Memory limit of a search, in units of 4 bytes: 1 GB. */
+/** Memory limit of all searches of a key together, in units of 4 bytes: 1 GB. */
 export const NUMBERS_MAX = 250_000_000;
 
 /*
@@ -86,8 +91,11 @@ export const NUMBERS_MAX = 250_000_000;
 const STATE_SIZE_SHIFT = 6;
 const COPY_SIZE_SHIFT = 5;
 const COMPARISON_SHIFT = 3;
-/** The memory that a configuration takes besides its numbers, in units of 4 bytes. */
-const CONFIGURATION_OVERHEAD = 20;
+/**
+ * The memory that a configuration takes besides its numbers, in units of 4 bytes. V8 needs about
+ * 200 bytes for a typed array and its buffer, and the rest is its place in the lists of its level.
+ */
+const CONFIGURATION_OVERHEAD = 80;
 /** The unlimited search only helps the others, so its states get this part of the memory. */
 const UNLIMITED_MEMORY_SHARE = 1 / 20;
 
@@ -100,7 +108,6 @@ export class Search implements Searcher {
   readonly #input: SearchInput;
   readonly #levels: Levels;
   readonly #unlimited: boolean;
-  readonly #numbersMax: number;
   /** The position in a configuration at which the owed bits begin. */
   readonly #owedOffset: number;
   /** The position in a configuration at which the counts of used crashed operations begin. */
@@ -123,7 +130,6 @@ export class Search implements Searcher {
     this.#input = input;
     this.#levels = options.levels ?? new Levels(input);
     this.#unlimited = options.unlimited ?? false;
-    this.#numbersMax = options.numbersMax ?? NUMBERS_MAX;
     this.#owedOffset = AVAILABLE + this.#levels.words;
     this.#usedOffset = AVAILABLE + 2 * this.#levels.words;
     const counts = this.#unlimited ? 0 : this.#levels.crashedClasses.length;
@@ -142,7 +148,11 @@ export class Search implements Searcher {
     return this.#levels.count === 0 ? 0 : this.#levels.at(Math.max(0, this.#deepest)).end;
   }
 
-  run(stepsMax: number): Answer {
+  get weight(): number {
+    return this.#configurationWeight + this.#levels.weight;
+  }
+
+  run(stepsMax: number, numbersMax = NUMBERS_MAX): Answer {
     const { automaton } = this.#input;
     const until = this.steps + stepsMax;
     while (this.answer === "unknown" && !this.exhausted && this.steps < until) {
@@ -155,8 +165,9 @@ export class Search implements Searcher {
       // can grow forever, and they use memory that all searches share.
       this.steps += (automaton.weight - weightBefore) >> STATE_SIZE_SHIFT;
       this.#stateWeight += automaton.weight - weightBefore;
-      this.exhausted ||=
-        this.#unlimited && this.#stateWeight > UNLIMITED_MEMORY_SHARE * this.#numbersMax;
+      this.exhausted =
+        this.weight + automaton.weight > numbersMax ||
+        (this.#unlimited && this.#stateWeight > UNLIMITED_MEMORY_SHARE * NUMBERS_MAX);
     }
     return this.answer;
   }
@@ -180,9 +191,10 @@ export class Search implements Searcher {
 
   /** If nothing is waiting at earlier levels, what was tried there no longer matters. */
   #forgetBelow(level: number): void {
-    for (; this.#oldest < level; this.#oldest++) this.#memory[this.#oldest] = undefined;
-    // The limit applies to what is stored since the last level without alternatives.
-    this.#configurationWeight = 0;
+    for (; this.#oldest < level; this.#oldest++) {
+      this.#configurationWeight -= this.#memory[this.#oldest]?.weight ?? 0;
+      this.#memory[this.#oldest] = undefined;
+    }
   }
 
   /**
@@ -256,7 +268,7 @@ export class Search implements Searcher {
   #admit(configuration: Configuration, i: number): void {
     let memory = this.#memory[i];
     if (memory === undefined) {
-      memory = { tried: new Antichain(this.#levels.words), waiting: [] };
+      memory = { tried: new Antichain(this.#levels.words), waiting: [], weight: 0 };
       this.#memory[i] = memory;
     }
 
@@ -271,10 +283,9 @@ export class Search implements Searcher {
 
     memory.waiting.push(configuration);
     this.#waitingCount++;
-    this.#configurationWeight += configuration.length + CONFIGURATION_OVERHEAD;
-    this.exhausted ||=
-      this.#configurationWeight + this.#levels.weight + this.#input.automaton.weight >
-      this.#numbersMax;
+    const weight = configuration.length + CONFIGURATION_OVERHEAD;
+    memory.weight += weight;
+    this.#configurationWeight += weight;
     this.#top = Math.max(this.#top, i);
   }
 

@@ -52,8 +52,9 @@ export function hashState(state: unknown, size = { units: 0 }, path: object[] = 
   if (!canEnter(state, path)) return 0;
 
   const content = listContent(state);
-  // This estimates an object's header and its entries.
-  size.units += 8 + (Array.isArray(state) ? 2 : 4) * content.length;
+  // This estimates an object's header and its entries. An array that has grown, as in
+  // `[...queue, element]`, has room for half as many more, and for sixteen further ones.
+  size.units += Array.isArray(state) ? 44 + 3 * content.length : 8 + 4 * content.length;
 
   path.push(state);
   let hash = content.length;

@@ -2,15 +2,16 @@ import { expect, test } from "vitest";
 import { loadHistory } from "../../../checker/check-history.js";
 import { checkLinearizable } from "../../../checker/check-linearizable.js";
 import type { OpEvent } from "../../../checker/history/event.js";
-import { copyOperation, type Operation } from "../../../checker/history/operation.js";
+import { copyOperation, endOf, type Operation } from "../../../checker/history/operation.js";
 import { columnsFrom } from "../../../checker/history/operation-columns.js";
 import { ModelAutomaton } from "../../../checker/linearizability/automaton.js";
 import { Backtracking } from "../../../checker/linearizability/backtracking.js";
 import { mergeResults } from "../../../checker/linearizability/merge.js";
-import { forbidLateEffects } from "../../../checker/linearizability/portfolio.js";
+import { forbidLateEffects, Portfolio } from "../../../checker/linearizability/portfolio.js";
 import { registersIn } from "../../../checker/linearizability/register-history.js";
 import { Search } from "../../../checker/linearizability/search.js";
 import { INCONSISTENT } from "../../../checker/model/model.js";
+import { createModel } from "../../../checker/model/models.js";
 import { casRegister } from "../../../checker/model/register.js";
 import { defineModel } from "../../../checker/model/user.js";
 import { drawn, forAll, oneOf } from "../../support/drawn.js";
@@ -130,13 +131,36 @@ test("a search that stopped at its budget can continue, and reaches the same ver
   expect(stopped).toBeGreaterThan(rounds(500));
 });
 
+test("all searches of a key share one limit of memory", () => {
+  // The queue has a state for each order of the enqueues, and none of them explains the dequeue.
+  const enqueues = Array.from({ length: 12 }, (_, i) => `${i + 1} TYPE enqueue ${i}`);
+  const overlapping = ["invoke", "ok"].flatMap((type) =>
+    enqueues.map((line) => line.replace("TYPE", type)),
+  );
+  const { operations } = loadHistory(
+    `${events(...overlapping)}\n${inTurn("dequeue nil -> 99")}`,
+  ).history;
+  const automaton = new ModelAutomaton(createModel("queue"), operations);
+  const input = {
+    automaton,
+    start: operations.map(({ invoked }) => invoked),
+    end: operations.map(endOf),
+  };
+
+  const portfolio = new Portfolio(input, 200_000);
+  expect(portfolio.run(1e6)).toBe("unknown");
+  expect(portfolio.exhausted).toBe(true);
+  expect(portfolio.weight).toBeGreaterThan(100_000);
+  expect(portfolio.weight).toBeLessThan(200_000);
+});
+
 test("a search that runs out of memory is unknown", () => {
   let exhausted = 0;
   forAll(HISTORIES, rounds(200), (recorded) => {
     const sample = inputOf(recorded);
     if (sample === null) return;
-    const search = new Search(sample.input, { numbersMax: 60 });
-    const answer = search.run(1e6);
+    const search = new Search(sample.input);
+    const answer = search.run(1e6, 60);
     if (answer !== "unknown") {
       expect(answer).toBe(bruteForce(sample.operations) ? "valid" : "invalid");
     } else {
