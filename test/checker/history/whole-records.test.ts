@@ -1,0 +1,248 @@
+/** Parts of records that are easy to drop or to guess, each with a correct and a broken store. */
+
+import { describe, expect, test } from "vitest";
+import {
+  type CheckOptions,
+  checkHistory,
+  HistoryError,
+  loadHistory,
+} from "../../../checker/check-history.js";
+import { findDetails } from "../../../checker/checks.js";
+import { events, inTurn } from "./in-turn.js";
+
+const join = (...parts: readonly string[]): string => parts.join("\n");
+const check = (text: string, options: CheckOptions = {}) =>
+  checkHistory(text, { allowUntested: true, ...options });
+
+/** The status, with the reason if it is unknown, or why the text is refused. */
+function verdictOf(text: string, options: CheckOptions = {}): string {
+  try {
+    const { status, because } = check(text, options).verdict;
+    return status === "unknown" ? `unknown: ${because}` : status;
+  } catch (error) {
+    if (!(error instanceof HistoryError)) throw error;
+    return error.message;
+  }
+}
+
+describe("errors", () => {
+  const written = inTurn("write [0 2]", "read [0 nil] -> [0 2]");
+  const failed = (call: string, error: string): string =>
+    events(`1 invoke ${call}`, `1 fail ${call} :error ${error}`);
+
+  test.each([
+    ["read [0 nil]", '[:key-does-not-exist "no such key"]'],
+    ["cas [0 [3 4]]", '[:key-does-not-exist "no such key"]'],
+    ["cas [0 [2 4]]", '[:precondition-failed "expected 2"]'],
+  ])("%s with %s is right before a write, and wrong after it", (call, error) => {
+    expect(verdictOf(join(failed(call, error), written))).toBe("valid");
+    expect(verdictOf(join(written, failed(call, error)))).toBe("invalid");
+  });
+
+  test("a missing key in other words is a question, if the verdict depends on it", () => {
+    const missing = failed("read [0 nil]", ":not-found");
+    expect(verdictOf(join(missing, written))).toBe("valid");
+    expect(verdictOf(join(written, missing))).toMatchInlineSnapshot(
+      `"unknown: the read of line 6 has the error not-found, and the verdict depends on whether such errors say that the key had no value: with --map, make them successful reads of null if they do, or leave the error out if not"`,
+    );
+  });
+
+  test("any other error is named, and says nothing about the key", () => {
+    const errors = [":net-timeout", ":leader-not-found", ":net-timeout"];
+    const { verdict, notes } = check(
+      join(written, ...errors.map((error) => failed("read [0 nil]", error))),
+    );
+    expect(verdict.status).toBe("valid");
+    expect(notes).toEqual([
+      "errors taken to say nothing about the key: net-timeout (2), leader-not-found (1)",
+    ]);
+  });
+
+  test("a counter has no key that could be missing", () => {
+    const added = inTurn("add 2", "read nil -> 2");
+    expect(verdictOf(join(added, failed("read nil", ":key-does-not-exist")))).toBe("valid");
+  });
+});
+
+describe("values without contents", () => {
+  test.each([
+    ['#object["[B" 0x1a "[B@1a"]', '#object["[B" 0x3c "[B@3c"]'],
+    ['{:data "[B@1a"}', '{:data "[B@3c"}'],
+    ['"[object Object]"', '"[object Object]"'],
+  ])("%s is refused with its line", (written, read) => {
+    expect(verdictOf(inTurn("read nil", `write ${written}`, `read nil -> ${read}`))).toMatch(
+      /line 3: .* names an object without its contents/,
+    );
+  });
+
+  test("are harmless in errors and faults", () => {
+    const object = '#object[Error 0x1a "Error@1a"]';
+    const other = events(
+      `:nemesis info kill ${object}`,
+      "1 invoke read nil",
+      `1 fail read nil :error ${object}`,
+    );
+    expect(verdictOf(join(other, inTurn("write 1", "read nil -> 1")))).toBe("valid");
+  });
+});
+
+describe("logs of Jepsen", () => {
+  const logOf = (...middle: readonly string[]): string =>
+    ["0 :invoke :write 1", "0 :ok :write 1", ...middle, "0 :invoke :read nil", "0 :ok :read 1"]
+      .map((message) => (message.includes(": ") ? message : `jepsen.print: ${message}`))
+      .map((message) => `2026-05-04 08:00:01,000{GMT}\tINFO\t[worker 0] ${message}`)
+      .join("\n");
+
+  test("an operation is read whatever its logger, also if a text names it", () => {
+    expect(verdictOf(logOf("my.client: connected, status :ok 200"))).toBe("valid");
+    expect(verdictOf(logOf('1 :invoke "write" 2', '1 :ok "write" 2'))).toBe("invalid");
+  });
+
+  test.each(["1 :invok :write 2", "my.client: alice :ok :write 2"])("%s is refused", (message) => {
+    expect(verdictOf(logOf(message))).toContain("line 3: expected process, type, f and value");
+  });
+
+  test("faults whose names are lists begin and end", () => {
+    const listFaults = (...verbs: readonly string[]) => {
+      const lines = verbs.map((verb) => `:nemesis :info ["net" :${verb}] nil`);
+      const { faults } = loadHistory(logOf(...lines.flatMap((line) => [line, line]))).history;
+      return faults.map(({ f, phase, index }) => `${f} ${phase} ${index}`);
+    };
+    expect(listFaults("start", "stop")).toEqual(["net begin 2", "net end 5"]);
+    // What is stopped first may be a node, so the names are not interpreted.
+    expect(listFaults("stop", "start")).toHaveLength(4);
+  });
+});
+
+describe("transactions within independent keys", () => {
+  test.each([
+    ["txn", "txn", "w", "r"],
+    ["write", "read", "w", "r"],
+    ["txn", "txn", "write", "read"],
+  ])("%s and %s with the steps %s and %s", (writeName, readName, w, r) => {
+    const reading = (value: number): string =>
+      inTurn(
+        `${writeName} [7 [[:${w} 0 1] [:${w} 1 2]]]`,
+        `${writeName} [7 [[:${w} 0 3]]]`,
+        `${writeName} [8 [[:${w} 0 4]]]`,
+        `${readName} [7 [[:${r} 0 nil] [:${r} 1 nil]]] -> [7 [[:${r} 0 ${value}] [:${r} 1 2]]]`,
+      );
+    const options = { initial: { kind: "value", value: null } } as const;
+    const verdicts = [3, 1, 4].map((value) => verdictOf(reading(value), options));
+    expect(verdicts).toEqual(["valid", "invalid", "invalid"]);
+  });
+
+  test("keys in a member of their own are refused, not merged", () => {
+    const text = inTurn("txn [[:w 0 1]] :key 7", "txn [[:r 0 nil]] :key 8");
+    expect(verdictOf(text)).toContain('line 1: this transaction has the "key" "7"');
+  });
+});
+
+describe("kafka", () => {
+  const sent = inTurn(
+    "send [[:send 1 10] [:send 1 11] [:send 1 12]] -> [[:send 1 [0 10]] [:send 1 [1 11]] [:send 1 [2 12]]]",
+  );
+  const poll = (process: number, messages: string): string =>
+    events(`${process} invoke poll [[:poll]]`, `${process} ok poll [[:poll {1 [${messages}]}]]`);
+  const choose = (process: number, f: string): string =>
+    events(`${process} invoke ${f} [1]`, `${process} ok ${f} [1]`);
+
+  test("a log may move between subscribers, but no message may be passed over", () => {
+    const polls = (f: string, ...between: string[]): string =>
+      join(
+        sent,
+        choose(1, f),
+        choose(2, "subscribe"),
+        poll(1, "[0 10]"),
+        ...between,
+        poll(1, "[2 12]"),
+      );
+    expect(verdictOf(polls("subscribe", poll(2, "[1 11]")))).toBe("valid");
+    expect(verdictOf(polls("subscribe"))).toBe("invalid");
+    expect(verdictOf(polls("assign", poll(2, "[1 11]")))).toBe("invalid");
+  });
+
+  test("the outcome of a batch is that of each of its messages", () => {
+    const batch = "send [[:send 1 10] [:send 1 11]]";
+    const after = (type: string): string =>
+      verdictOf(join(events(`0 invoke ${batch}`, `0 ${type} ${batch}`), poll(1, "[1 11]")));
+    expect(["info", "fail"].map(after)).toEqual(["valid", "invalid"]);
+  });
+
+  test("each poll of an operation counts, and continues the one before", () => {
+    const polling = (second: string): string =>
+      verdictOf(
+        join(
+          sent,
+          inTurn(`poll [[:poll] [:poll]] -> [[:poll {1 [[0 10]]}] [:poll {1 [${second}]}]]`),
+        ),
+      );
+    expect(["[1 11]", "[1 99]", "[0 10]"].map(polling)).toEqual(["valid", "invalid", "invalid"]);
+    expect(polling("11")).toContain("cannot be read (expected a list of [offset message])");
+  });
+
+  test("no message is said to be lost or kept unless it was read", () => {
+    const countLost = (messages: string) => check(join(sent, poll(1, messages))).verdict.lostWrites;
+    expect(countLost("[0 10] [1 11]")).toBeNull();
+    expect(countLost("[0 10] [1 11] [2 12]")).toMatchObject({ count: 0 });
+  });
+});
+
+describe("figures", () => {
+  test.each([
+    ["set", ["add 1", "read nil -> [1]", "add 2"], "read nil -> [1 2]"],
+    ["set-full", ["add 1", "read nil -> [1]", "add 2"], "read nil -> [1 2]"],
+    ["total-queue", ["enqueue 1", "enqueue 2", "dequeue nil -> 1"], "drain nil -> [2]"],
+  ] as const)("%s: no loss needs a read that could have shown one", (name, calls, lastRead) => {
+    const countLost = (text: string) => check(text, { workload: { name } }).verdict.lostWrites;
+    expect(countLost(inTurn(...calls))).toBeNull();
+    expect(countLost(inTurn(...calls, lastRead))).toMatchObject({ count: 0 });
+  });
+
+  test("an undecided check counts no losses", () => {
+    const text = inTurn("enqueue 1", "enqueue 2", "dequeue nil -> [1 2]", "drain nil -> []");
+    expect(check(text).verdict).toMatchObject({ status: "unknown", lostWrites: null });
+  });
+
+  test("a bank's total is that of the first read that another one confirms", () => {
+    const findTotal = (...totals: number[]) =>
+      check(inTurn(...totals.map((total) => `read nil -> {0 ${total}, 1 0}`))).workload;
+    expect(findTotal(98, 100, 100, 100)).toMatchObject({ total: 100 });
+    expect(findTotal(100, 100, 98, 98, 98)).toMatchObject({ total: 100 });
+  });
+
+  const findAgeMs = (formatTime: (ms: number) => unknown, options: CheckOptions = {}) => {
+    const calls = [
+      { op: "write", value: 1, at: 0 },
+      { op: "write", value: 2, at: 1000 },
+      { op: "read", value: 1, at: 21_100 },
+    ].map(({ at, ...call }) => ({ ...call, start: formatTime(at), end: formatTime(at + 100) }));
+    const { verdicts } = checkHistory(calls, options).verdict;
+    return findDetails(verdicts, "fresh")?.staleForMs?.max;
+  };
+
+  test("times give durations only if they are dates, or their unit is stated", () => {
+    const sinceEpoch = (ms: number): number => 1_790_000_000_000 + ms;
+    expect(findAgeMs(sinceEpoch)).toBe(0);
+    expect(findAgeMs(sinceEpoch, { timeUnit: "ms" })).toBe(20_000);
+    expect(findAgeMs((ms) => new Date(sinceEpoch(ms)).toISOString())).toBe(20_000);
+  });
+
+  test("times without a unit still order transactions that have no invocations", () => {
+    const steps = [[["w", "x", 1]], [["r", "x", null]], [["r", "x", null]]];
+    const completions = steps.map((value, time) => ({
+      process: Math.min(time, 1),
+      type: "ok",
+      f: "txn",
+      value,
+      time,
+    }));
+    const { verdict } = checkHistory(completions, { expect: "strict-serializable" });
+    expect(verdict.status).toBe("invalid");
+  });
+
+  test("leases cannot be judged without a unit", () => {
+    const calls = [{ client: 0, op: "acquire", key: "a", value: { leaseMs: 5 }, start: 1, end: 2 }];
+    expect(() => checkHistory(calls)).toThrow("it is not known when a lease ends");
+  });
+});
