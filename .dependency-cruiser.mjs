@@ -13,6 +13,7 @@ const LAYERS = [
   ["src/database", "src/maelstrom", "src/reference"],
   ["src/config"],
   ["src/harness"],
+  ["src/search"],
   ["src/batch", "src/setup"],
   ["src/library"],
   ["src/build", "src/build-types", "src/cli", "src/index", "src/vitest", "src/worker"],

@@ -41,7 +41,7 @@ export const shortenFiller = (text: string): string =>
 export const EDGE_CASES = {
   "text values": { value: (n) => `v${n}` },
   "long values": { value: (n) => fill(300, n) },
-  // Among the usual keys, these two would be most of a log. So they have a trial of their own.
+  // Among the usual keys, these two would be most of a log. So only walks about data have them.
   "large values": { value: (n) => fill(5000, n), prefix: "large" },
   "very large values": { first: fill(70_000, 0), prefix: "huge" },
   "values with line breaks": { value: (n) => `a\nb\r\nc${n}` },
@@ -86,8 +86,8 @@ export type EdgeCaseName = keyof typeof EDGE_CASES;
 /** The names of all edge cases. The order matters, because `findEdgeCase` draws a position. */
 export const EDGE_CASE_NAMES = Object.keys(EDGE_CASES) as readonly EdgeCaseName[];
 
-/** The edge cases that only the trial of large values sends. */
-export const LARGE_VALUES = ["large values", "very large values"] as const;
+/** The edge cases that only walks about data send. */
+const LARGE_VALUES = ["large values", "very large values"] as const;
 
 /**
  * Each key draws one of so many positions, some of which lie beyond the end of the list. Another
@@ -101,11 +101,16 @@ const BY_KEY = new Map(
   }),
 );
 
+/** The usual keys of walks begin with this, and have no edge case, so that their stories are plain. */
+export const PLAIN_PREFIX = "v";
+
 /**
  * The edge case of a key in a run that uses these edge cases. Null: it is sent as it is, like at
  * least a sixth of all keys.
  */
 export function findEdgeCase(key: string, used: readonly string[]): EdgeCaseName | null {
+  if (key.startsWith(PLAIN_PREFIX)) return null;
+
   const fixed =
     BY_KEY.get(key) ?? LARGE_VALUES.find((name) => key.startsWith(EDGE_CASES[name].prefix));
   if (fixed !== undefined && used.includes(fixed)) return fixed;

@@ -78,7 +78,6 @@ async function work(
 
   const { signal } = aborted;
   const observer = forwardEvents(id);
-  const pickTrial: PickTrial = (measured) => caller.pickTrial(id, measured);
   const giveWay = (ms: number): Promise<void> => caller.giveWay(id, ms);
   const control = { signal, observer, giveWay: givesWay ? giveWay : undefined };
 
@@ -89,7 +88,7 @@ async function work(
 
   let result;
   if (evaluation === undefined) {
-    const picking = picksTrials && { pickTrial };
+    const picking = picksTrials && { pickTrial: await connectSearch(id, test.test.simulated) };
     result = await runResolvedTest(resolved, { ...options, ...control, ...picking });
   } else {
     const { evaluateTest } = await import("./batch/evaluations.js");
@@ -100,6 +99,20 @@ async function work(
   const takesMore = sharesWorker || test.test.simulated === true || keeper?.hasCluster === true;
   const outcome: JobOutcome = { kind: "done", result };
   return takesMore ? outcome : exitWith(outcome);
+}
+
+/**
+ * Virtual time would pass while a simulation waits for the other process, and it could then not be
+ * repeated. So it gets a single trial, before it starts.
+ */
+async function connectSearch(id: number, isSimulated = false): Promise<PickTrial> {
+  if (!isSimulated) return (ended) => caller.pickTrial(id, ended);
+
+  const only = await caller.pickTrial(id, null);
+  return (ended) => {
+    if (ended !== null) void caller.pickTrial(id, { ...ended, isLast: true });
+    return Promise.resolve(ended === null ? only : null);
+  };
 }
 
 async function exitWith(outcome: JobOutcome): Promise<never> {

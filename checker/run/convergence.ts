@@ -134,10 +134,11 @@ export function checkConvergence(
     ...(lastWait && { comparisons, source: shown.details.source ?? lastWait.source }),
   };
   const { keptCount } = last.details;
+  const keptEarlier = finalWait?.keys ? countKeptEarlier(history, waits, finalWait.keys) : 0;
   const lostWrites = {
     count: lostCount,
     possibly: sumBy(comparisons, ({ older }) => older),
-    total: keptCount === null ? undefined : keptCount + lostCount,
+    total: keptCount === null ? undefined : keptCount + keptEarlier + lostCount,
     invoked: [...details.lostAt, ...waits.flatMap(({ shortfall }) => shortfall?.invoked ?? [])],
   };
   return { ...shown, details, ...(isMeasured && { lostWrites }) };
@@ -586,3 +587,23 @@ const formatValues = (values: readonly Json[] | null): string => {
 
 export const describePhantom = ({ wasRefused }: Pick<PhantomValue, "wasRefused">): string =>
   wasRefused ? "only a refused write had sent" : "was never written";
+
+/**
+ * Counts the keys with an acknowledged write that the final comparison leaves out, because every
+ * replica had them after their walk.
+ */
+function countKeptEarlier(
+  { operations }: History,
+  waits: readonly RecordedWait[],
+  finalKeys: readonly string[],
+): number {
+  const agreed = new Set(
+    waits.flatMap(({ outcome, keys = [] }) => (outcome === "agreed" ? keys : [])),
+  );
+  for (const key of finalKeys) agreed.delete(key);
+
+  const kept = operations.filter(
+    ({ type, f, key }) => type === "ok" && f !== "read" && agreed.has(key!),
+  );
+  return new Set(kept.map(({ key }) => key)).size;
+}

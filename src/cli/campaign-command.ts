@@ -24,7 +24,6 @@ import { type DrawRequest, drawTest } from "../batch/campaign/draw-test.js";
 import { judgeCampaign } from "../batch/campaign/judge-campaign.js";
 import { readProgramState } from "../batch/campaign/program-state.js";
 import { isContained } from "../batch/runner.js";
-import { countCores } from "../batch/scheduler.js";
 import { renderSearch } from "../batch/search-page.js";
 import {
   combineSettings,
@@ -51,6 +50,7 @@ import { requireResourcesOfAll } from "../harness/requirements.js";
 import { duration, type Given, integer, parseValue } from "../option.js";
 import { REFERENCE } from "../reference/reference.js";
 import { PAGE_FILES } from "../report/page-summary.js";
+import { countCores } from "../search/scheduler.js";
 import { exitCodeOf, UsageError, warn } from "./exit.js";
 import { addProjectDatabase, allowOnly, listGivenOptions } from "./given-options.js";
 import { describeNextStep } from "./pages.js";

@@ -1,9 +1,8 @@
 /**
  * `kvtest ci` runs a suite of tests in CI.
  *
- * A test may consist of trials, each of which is one situation, such as "all nodes killed". The
- * baseline is the trial without faults. With `--shard k/n`, n machines divide the tests and their
- * trials among themselves.
+ * A test is a search on a pool of clusters, unless it names its trials or its faults. With
+ * `--shard k/n`, each of n machines searches with a seed of its own, and they divide the other tests.
  */
 
 import { appendFileSync, mkdirSync } from "node:fs";
@@ -14,7 +13,7 @@ import { formatJunit } from "../batch/ci/junit.js";
 import type { EndedSuite } from "../batch/ci/run-suite.js";
 import { describeFailure, type TestResult } from "../batch/ci/run-tests.js";
 import {
-  listWantedTrials,
+  listTrials,
   type SelectionOptions,
   selectSuite,
   WALKING_TIME,
@@ -28,7 +27,7 @@ import { formatShrunk, formatSuiteNotes, formatTestResult } from "./ci-text.js";
 import { EXIT, exitCodeOf } from "./exit.js";
 import { allowOnly } from "./given-options.js";
 import { ProgressLine } from "./progress-line.js";
-import { describeReruns, describeTrials } from "./progress-text.js";
+import { describeReruns, describeSearch } from "./progress-text.js";
 import { handleShutdown } from "./signals.js";
 import { readTerminalStyle } from "./verdict-text.js";
 
@@ -50,20 +49,17 @@ export function ciCommand(): Command {
     )
     .option(
       "--only <text>",
-      "run only the test or trial with this name, or all whose names contain this text",
+      "run only the test, mix or trial with this name, or all whose names contain this text",
     )
-    .option("--for <time>", "how long each test tries further walks", WALKING_TIME)
+    .option("--for <time>", "how long each test searches", WALKING_TIME)
     .option("--runs <n>", "run every test n times", "1")
-    .option(
-      "--jobs <n>",
-      "clusters that share the trials of a test (default: as many as the machine has room for)",
-    )
+    .option("--jobs <n>", "clusters of a search (default: as many as the machine has room for)")
     .option(
       "--shard <k/n>",
-      "run part k of n, such as 1/3, to spread the tests and trials over machines",
+      "run part k of n, such as 1/3, to spread the tests and searches over machines",
     )
     .option("--fail-fast", "stop at the first violation, and skip the remaining tests")
-    .option("--list", "list the tests and their trials, and run nothing")
+    .option("--list", "list the tests and their mixes or trials, and run nothing")
     .option("--seed <n>", "seed for tests without one of their own, or of the only selected test")
     .option("--junit <file>", "write the results as JUnit XML")
     .option("--verbose", "print every phase and fault, and the details of tests that pass")
@@ -76,7 +72,7 @@ export function ciCommand(): Command {
 Examples:
   kvtest ci
   kvtest ci kvtest.config.yaml --junit kvtest.xml
-  kvtest ci --only "all nodes killed" --json
+  kvtest ci --only busy --json
   kvtest ci --shard 1/3 --fail-fast
 
 In GitHub Actions, failures become annotations and the results a job summary.
@@ -111,7 +107,7 @@ async function runCi(path: string | undefined, flags: Flags, ended: TestResult[]
 
   if (flags.list === true) {
     for (const selected of tests) {
-      const trials = listWantedTrials(selected).map((name) => `  ${name}`);
+      const trials = listTrials(selected.test).map((name) => `  ${name}`);
       process.stdout.write(`${[selected.test.name, ...trials].join("\n")}\n`);
     }
     return EXIT.valid;
@@ -139,7 +135,7 @@ async function runCi(path: string | undefined, flags: Flags, ended: TestResult[]
     const outcome = await runSuite(selection, options, {
       // If kvtest is killed, the JUnit file must not still show an earlier pass.
       onChange: ({ results, remainingTrials }) => writeJunit(results, file, flags, remainingTrials),
-      onProgress: (progress) => progressLine.summarize(describeTrials(progress)),
+      onProgress: (progress) => progressLine.summarize(describeSearch(progress)),
       observer: {
         begin: (test, index, attempt) => {
           progressLine.summarize(null);

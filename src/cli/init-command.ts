@@ -21,7 +21,7 @@ import { DATABASES } from "../database/known/catalogue.js";
 import { findTemplates, type TemplateFields } from "../database/templates/protocols.js";
 import { listShellLimits } from "../database/templates/shell.js";
 import { describeRunError } from "../harness/worker.js";
-import { FAILOVER_PATIENCE_MS } from "../plan/scripts.js";
+import { FAILOVER_LIMIT_MS } from "../plan/cast.js";
 import { describeSmokeTest } from "../setup/doctor/try-database.js";
 import { type PastedTemplates, readCommands } from "../setup/init/commands.js";
 import { EXAMPLES, UnclearRequest } from "../setup/init/curl.js";
@@ -379,7 +379,7 @@ async function learnFailover(
   const say = (text: string): undefined => void process.stdout.write(`failover: ${text}\n\n`);
   const shutdown = handleShutdown(() => undefined);
   try {
-    const { nodes, recoveryTimeoutMs = FAILOVER_PATIENCE_MS } = requireResolved(loaded.value).test;
+    const { nodes, recoveryTimeoutMs = FAILOVER_LIMIT_MS } = requireResolved(loaded.value).test;
     if (nodes.length < 2) return undefined;
 
     const patience = formatDuration(recoveryTimeoutMs);

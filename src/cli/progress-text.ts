@@ -2,23 +2,16 @@
 
 import { relative, resolve } from "node:path";
 import { formatCount } from "../../checker/base/text.js";
-import type { SharedProgress } from "../batch/ci/share-trials.js";
 import type { RerunProgress } from "../batch/shrink/reruns.js";
+import type { SearchProgress } from "../search/search.js";
 
-/** Such as `12 of 16 trials done, 31 walks, 9 clusters, about 40 s left; running: majority lost`. */
-export function describeTrials(progress: SharedProgress): string {
-  const { done, all, leftMs, running, clusters, walks, walkingMs } = progress;
-  const trialsMs = leftMs === null || done === all ? 0 : leftMs / Math.min(clusters, all - done);
-
-  const parts = [`${done} of ${formatCount(all, "trial")} done`];
-  if (walks > 0) parts.push(formatCount(walks, "walk"));
-  if (clusters > 1) parts.push(formatCount(clusters, "cluster"));
-  if (trialsMs + walkingMs > 0) {
-    parts.push(`about ${formatRoughly(Math.max(trialsMs, walkingMs))} left`);
-  }
-
-  const names = running.length === 0 ? "" : `; running: ${[...new Set(running)].join(", ")}`;
-  return parts.join(", ") + names;
+/** Such as `31 trials done, 9 clusters, 40 s left`. After the time, it says what is still missing. */
+export function describeSearch({ trials, clusters, leftMs, missing }: SearchProgress): string {
+  const counts = `${formatCount(trials, "trial")} done, ${formatCount(clusters, "cluster")}`;
+  if (leftMs > 0) return `${counts}, ${formatRoughly(leftMs)} left`;
+  return missing.length === 0
+    ? `${counts}, reading back`
+    : `${counts}; missing: ${missing.join(", ")}`;
 }
 
 /** Such as `confirming: 7 of 12 reruns without the violation, 5 running`. */

@@ -23,6 +23,7 @@ import {
 } from "../option.js";
 import type { PlanInput } from "../plan/cast.js";
 import { describeDraws, findKinds, listUsualPatterns } from "../plan/drawn-faults.js";
+import { createSearchPlan } from "../plan/shares.js";
 import { createStandardPlan, RANDOM_TRIALS } from "../plan/standard-plan.js";
 import { listTurns } from "../plan/walk.js";
 import { createWrittenPlan, wrapSchedule } from "../plan/written-plan.js";
@@ -126,6 +127,7 @@ export function createPlan(
   if (input.written !== null) {
     return createWrittenPlan(input.written.flatMap((trial, i) => listTurns(trial, i, input)));
   }
+  if (nemesis.search) return createSearchPlan(input, problems);
   if (nemesis.trials ?? nemesis.random) return createStandardPlan(input, problems);
   if (nemesis.faults.length === 0) return createWrittenPlan([wrapSchedule([], timeLimitMs)]);
 

@@ -1,17 +1,31 @@
 /**
- * The tests that come with a test of all trials, so that a gate uses all that a definition offers. They
- * cannot share its clusters, which have one workload and begin with the new version.
+ * The tests that come with a search, so that a gate uses all that a definition offers. They cannot
+ * share its clusters, which have one workload, plain data and the new version.
  */
 
-import { WALK } from "../../checker/run/run-record.js";
+import type { Remark } from "../../checker/run/run-record.js";
 import type { ConfiguredDatabase } from "../core/database.js";
+import { needsLoad } from "../core/expectation.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
-import type { GivenOptions } from "../option.js";
-import { PLANNED_KINDS, ROLLING_UPGRADE } from "../plan/scripts.js";
-import { listWalkKinds } from "../plan/walk.js";
+import { formatValue, type GivenOptions } from "../option.js";
+import { PLANNED_KINDS } from "../plan/named-trials.js";
+import { LOAD, listShares } from "../plan/shares.js";
 import { WORKLOADS } from "../workload/presets.js";
 import { chooseExpectedChecks, isPromised } from "./expected-checks.js";
-import { listWorkloads } from "./resolve-test.js";
+import { withOptions } from "./options.js";
+import { listWorkloads, resolveTest } from "./resolve-test.js";
+
+/** A test that a search runs on some of its clusters. */
+export interface Subject {
+  /** What the names of its shares begin with. It is empty if they are unique without. */
+  readonly prefix: string;
+  readonly resolved: ResolvedTest;
+  /** The factor for the time of its shares. */
+  readonly weight: number;
+}
+
+/** A further test gets about a sixth as much time as the first. */
+const FURTHER_WEIGHT = 0.25;
 
 /** The workloads of a group use the same methods of a client. A gate has the first that it supports. */
 const WORKLOAD_GROUPS = [
@@ -24,45 +38,79 @@ const WORKLOAD_GROUPS = [
 ];
 
 /**
- * Lists the further tests of a test, each with its name and the options in which it differs. Most
- * tests have none.
+ * Lists the subjects of a search, beginning with the test itself. A further test that does not fit
+ * the options of that one is listed as not tested.
  */
-export function listFurtherTests({
+export function listSubjects(first: ResolvedTest) {
+  const { loaded, test } = first;
+  const select = (trials: readonly string[]): Subject => {
+    const resolved = { ...first, test: { ...test, nemesis: { ...test.nemesis, trials } } };
+    return { prefix: "", resolved, weight: 1 };
+  };
+
+  // Unusual data must be tried before the first trial, and may break a cluster.
+  const names = listShares(first).map(({ name }) => name);
+  const groups = [names.filter((name) => name !== "data"), names.filter((name) => name === "data")];
+  const subjects = groups.filter(({ length }) => length > 0).map(select);
+
+  const untested: Remark[] = [];
+  for (const { name, options } of listFurtherTests(first)) {
+    const other = resolveTest(withOptions(loaded, options), test.seed);
+    if (other.ok) {
+      subjects.push({ prefix: `${name}: `, resolved: other.value, weight: FURTHER_WEIGHT });
+    } else {
+      untested.push({ what: name, why: other.problems.join("; ") });
+    }
+  }
+  return { subjects, untested };
+}
+
+/** The options of the run that a search needs besides, for its limits on latency. Mostly null. */
+export function findLoadOptions({ loaded, test, database }: ResolvedTest): GivenOptions | null {
+  const expect = formatValue(loaded.options["expect"] ?? database.defaults["expect"] ?? "");
+  const hasLoadLimits = test.nemesis.search && expect.split(",").some(needsLoad);
+  if (!hasLoadLimits) return null;
+
+  // The faults of hazards keep the settings that were chosen for them.
+  const { faults, params } = test.nemesis;
+  return { nemesis: faults.join() || "none", set: { ...params, ...loaded.options.set } };
+}
+
+/** Lists each further test with its name and the options in which it differs. Most tests have none. */
+function listFurtherTests({
   loaded,
   test,
   database,
 }: ResolvedTest): readonly { readonly name: string; readonly options: GivenOptions }[] {
   const { support } = database;
-  const { trials = [], faults, omitted, selectedFrom = faults } = test.nemesis;
+  const { trials = [], faults, omitted } = test.nemesis;
   const hasAllTrials = omitted !== undefined && trials.includes("all");
   if (!hasAllTrials || support.offered === undefined) return [];
 
-  // Some clusters cannot have walks.
-  const walks =
-    listWalkKinds({
-      test: { ...test, nemesis: { ...test.nemesis, faults: selectedFrom } },
-      database,
-    }).length > 0
-      ? [WALK]
-      : [];
+  const kinds = faults.filter((kind) => PLANNED_KINDS.includes(kind));
   const canUpgrade =
     support.faults.kinds.includes("upgrade") &&
     !database.tolerance.withoutFaults?.includes("upgrade");
-  const upgrades = canUpgrade
-    ? [{ name: "upgrade", options: { trials: [ROLLING_UPGRADE, ...walks] } }]
-    : [];
+  const ofUpgrades = {
+    nemesis: [...kinds, "upgrade"].join(),
+    trials: ["operations", LOAD],
+    workload: test.workload.name,
+  };
+  const upgrades = canUpgrade ? [{ name: "upgrade", options: ofUpgrades }] : [];
 
   // What a test says about its workload and its checks would not fit another workload.
   const { workload = loaded.workload, expect } = loaded.options;
   const supported = (workload ?? expect) === undefined ? listWorkloads(support) : [];
-  const kinds = faults.filter((kind) =>
-    [...PLANNED_KINDS, ...(support.faults.actions ?? [])].includes(kind),
-  );
+  const actions = faults.filter((kind) => support.faults.actions?.includes(kind));
+  const nemesis = [...kinds, ...actions].join() || "none";
   const workloads = WORKLOAD_GROUPS.filter((group) => !group.includes(test.workload.name))
     .flatMap((group) => group.find((name) => supported.includes(name)) ?? [])
     // A database need not promise anything for a workload that its client supports.
-    .filter((name) => isExpectedToPass(name, database, kinds))
-    .map((name) => ({ name, options: { workload: name, nemesis: kinds.join() || "none" } }));
+    .filter((name) => isExpectedToPass(name, database, [...kinds, ...actions]))
+    .map((name) => ({
+      name,
+      options: { workload: name, nemesis, trials: ["usual", "busy", LOAD] },
+    }));
   return [...upgrades, ...workloads];
 }
 

@@ -14,7 +14,7 @@ import type { ResolvedTest } from "../core/resolved-test.js";
 import type { TestSpec } from "../core/test-spec.js";
 import { formatValue, type GivenOptions } from "../option.js";
 import type { PlanInput } from "../plan/cast.js";
-import { PLANNED_KINDS, ROLLING_UPGRADE } from "../plan/scripts.js";
+import { PLANNED_KINDS, ROLLING_UPGRADE } from "../plan/named-trials.js";
 import { findUnsupportedKinds, readNemesis } from "./choose-plan.js";
 import { chooseExpectedChecks } from "./expected-checks.js";
 import { mergeOptions, NEMESIS_OPTIONS, splitSettings } from "./options.js";

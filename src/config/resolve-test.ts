@@ -7,12 +7,14 @@ import { randomInt } from "node:crypto";
 import { formatList, invalidValue } from "../../checker/base/text.js";
 import { CHECK_NAMES } from "../../checker/judge.js";
 import type { ConfiguredDatabase, DatabaseSupport, Placement } from "../core/database.js";
+import { needsLoad } from "../core/expectation.js";
 import type { ResolvedTest, TestSource } from "../core/resolved-test.js";
 import { isRegister, type ParseResult, type TestSpec } from "../core/test-spec.js";
 import { estimateDuration, type Trial } from "../core/trial.js";
 import { requireValue } from "../core/usage-error.js";
 import { choice, type Given, parseValue, readOptions, readSettings } from "../option.js";
 import type { PlanInput } from "../plan/cast.js";
+import { namesSearch } from "../plan/shares.js";
 import { createStandardPlan } from "../plan/standard-plan.js";
 import { limitTime } from "../plan/written-plan.js";
 import { WORKLOADS } from "../workload/presets.js";
@@ -48,15 +50,9 @@ export function requireResolved(loaded: TestSource, freshSeed?: number): Resolve
   return requireValue(resolveTest(loaded, freshSeed), "invalid options:");
 }
 
-/** The test with another seed, which may give it other faults. What it leaves out stays the same. */
-export function withSeed(resolved: ResolvedTest, seed: number): ResolvedTest {
-  if (seed === resolved.test.seed) return resolved;
-
-  const other = requireResolved(withOptions(resolved.loaded, { seed }));
-  const { omitted } = resolved.test.nemesis;
-  const nemesis = { ...other.test.nemesis, ...(omitted && { omitted }) };
-  return { ...other, test: { ...other.test, nemesis } };
-}
+/** The test with another seed, which may give it other faults. */
+export const withSeed = (resolved: ResolvedTest, seed: number): ResolvedTest =>
+  seed === resolved.test.seed ? resolved : requireResolved(withOptions(resolved.loaded, { seed }));
 
 /** Configures the database, which is the first half of `resolveTest`. Returns null if that fails. */
 export function configureCluster(
@@ -144,10 +140,12 @@ export function resolveOnCluster(
   const written = problems.length > 0 ? null : readWritten(loaded, input, problems);
   // Trials that are written down or chosen by name decide which kinds of faults there are, and how
   // long the run takes.
-  const isNamed = written === null && drawn.trials !== undefined && problems.length === 0;
+  const hasNames = written === null && drawn.trials !== undefined && problems.length === 0;
+  const isSearch = hasNames && loaded.isGate === true && namesSearch(drawn.trials);
+  const isNamed = hasNames && !isSearch;
   const nameProblems: string[] = [];
   const fixedTrials = isNamed ? createStandardPlan(input, nameProblems).known : written;
-  let nemesis = drawn;
+  let nemesis = isSearch ? { ...drawn, search: true as const } : drawn;
   if (fixedTrials !== null) {
     nemesis = {
       ...drawn,
@@ -158,7 +156,8 @@ export function resolveOnCluster(
   if (chosen === null) return { ok: false, problems };
 
   const subject = { database, workload: chosen, faults: nemesis.faults };
-  const { check, ...expected } = chooseExpectedChecks(subject, load.expect, problems);
+  const expect = isSearch ? dropLoadLimits(load.expect) : load.expect;
+  const { check, ...expected } = chooseExpectedChecks(subject, expect, problems);
 
   // After a delete, a read of nothing does not identify its write, which the checkers of weaker
   // models need.
@@ -210,6 +209,12 @@ export function resolveOnCluster(
 
   const named = isNamed ? { trials: fixedTrials!, problems: nameProblems } : undefined;
   return checkPlan({ test, written, database, workload, loaded }, named);
+}
+
+/** A search has no steady load. If no other expectation is left, it expects what is promised. */
+function dropLoadLimits(expect: readonly string[] | undefined): readonly string[] | undefined {
+  const others = expect?.filter((text) => !needsLoad(text));
+  return others?.length ? others : undefined;
 }
 
 /** Reads the trials of `--faults`. Returns null without that option, or after adding a problem. */

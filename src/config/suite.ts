@@ -13,7 +13,7 @@ import type { SuiteTestReference } from "../core/test-spec.js";
 import { requireValue, UsageError } from "../core/usage-error.js";
 import type { DescribeField, Given } from "../option.js";
 import { REFERENCE } from "../reference/reference.js";
-import { listFurtherTests } from "./further-tests.js";
+import { findLoadOptions } from "./further-tests.js";
 import { addParts, isSingleTest, loadDatabase } from "./load.js";
 import { type Expect, mergeOptions, PLAN_OPTIONS, withOptions } from "./options.js";
 import { findSuiteFile, locateIn, readConfigFile, SUITE_FILES } from "./read-file.js";
@@ -42,6 +42,10 @@ export const SHARED_FIELDS = {
   run: z.record(z.string(), z.unknown()).optional(),
 };
 
+const expectField = z
+  .union([z.string(), z.array(z.string())], "expected one expectation or a list of them")
+  .optional();
+
 const testFields = {
   name: z.string().min(1),
   database: SHARED_FIELDS.database,
@@ -50,9 +54,7 @@ const testFields = {
   /** Replaces `retries` of the suite. */
   retries: SHARED_FIELDS.retries,
   run: SHARED_FIELDS.run,
-  expect: z
-    .union([z.string(), z.array(z.string())], "expected one expectation or a list of them")
-    .optional(),
+  expect: expectField,
   /** "invalid": the test passes when a check fails or a limit is missed. Default: valid. */
   expected: z.enum(["valid", "invalid"]).optional(),
   /** How often `kvtest ci` runs it unless it fails, for a defect that does not show every time. Default: 1. */
@@ -74,6 +76,7 @@ export interface TestDefinition extends Omit<Parsed<typeof testFields>, "run" | 
 
 const suiteFields = {
   ...SHARED_FIELDS,
+  expect: expectField,
   /** If true, a test that needs Linux may run in a container on macOS and Windows. Default: ask. */
   container: z.boolean().optional(),
   tests: z.array(z.strictObject(testFields)).min(1, "expected at least one test").optional(),
@@ -82,7 +85,8 @@ const suiteFields = {
 export const suiteSchema = z.strictObject(suiteFields);
 
 /** The default export of a `kvtest.config.ts`, or the content of a `kvtest.config.yaml`. */
-export interface SuiteDefinition extends Omit<Parsed<typeof suiteFields>, "run" | "tests"> {
+export interface SuiteDefinition
+  extends Omit<Parsed<typeof suiteFields>, "run" | "expect" | "tests"> {
   /**
    * What `database` of a test takes, or a whole test, whose options those of the suite override.
    * Default: the reference store.
@@ -90,7 +94,9 @@ export interface SuiteDefinition extends Omit<Parsed<typeof suiteFields>, "run" 
   readonly database?: Test<never>["database"] | Test<never>;
   /** Options of all tests. */
   readonly run?: SuiteOptions;
-  /** Default: one test with all trials, or with `run.trials`. */
+  /** What must hold in each test that does not say so itself. Default: what the database promises. */
+  readonly expect?: readonly Expect[] | Expect;
+  /** Default: one test, which is a search unless `run` names its trials. */
   readonly tests?: readonly TestDefinition[];
 }
 
@@ -155,28 +161,24 @@ export async function loadSuite(given: string | undefined, seed: number): Promis
     };
   });
   if (problems.length > 0) throw new UsageError(`invalid suite ${file}:`, problems);
-  return { file, tests: planned.flatMap(addFurtherTests) };
+  return { file, tests: planned.flatMap((test) => addLoadTest(test, file)) };
 }
 
-/** A further test that does not fit the options of the first one is listed there as not tested. */
-function addFurtherTests(first: SuiteTest): readonly SuiteTest[] {
-  const { loaded, test } = first.resolved;
-  const further: SuiteTest[] = [];
-  let { nemesis } = test;
+/** Limits on latency are measured in a run of their own, which has the machine to itself. */
+function addLoadTest(search: SuiteTest, file: string): readonly SuiteTest[] {
+  const { loaded, test } = search.resolved;
+  const options = findLoadOptions(search.resolved);
+  if (options === null) return [search];
 
-  for (const { name, options } of first.expected === "valid"
-    ? listFurtherTests(first.resolved)
-    : []) {
-    const other = resolveTest(withOptions(loaded, options), test.seed);
-    if (other.ok) {
-      const expect = other.value.test.expectedChecks;
-      further.push({ ...first, name: `${first.name}: ${name}`, resolved: other.value, expect });
-    } else {
-      const remark = { what: name, why: other.problems.join("; ") };
-      nemesis = { ...nemesis, omitted: [...(nemesis.omitted ?? []), remark] };
-    }
-  }
-  return [{ ...first, resolved: { ...first.resolved, test: { ...test, nemesis } } }, ...further];
+  const resolved = requireValue(
+    resolveTest(withOptions(loaded, options), test.seed),
+    `invalid suite ${file}:`,
+  );
+  const expect = [...test.expectedChecks, ...(test.limits ?? [])];
+  return [
+    { ...search, expect },
+    { ...search, name: `${search.name}: under load`, resolved },
+  ];
 }
 
 /**
@@ -278,7 +280,11 @@ async function readSuite(given = ".") {
   const common = {
     loaded: await load(suite.database ?? REFERENCE, ["database"]),
     parts: readRun(suite.run, ["run"]),
+    expect: readExpectations(suite.expect, ["expect"], report),
   };
+  if (common.expect !== undefined && common.parts.options["expect"] !== undefined) {
+    report(["run", "expect"], "is set twice");
+  }
 
   const listed: NonNullable<typeof suite.tests> = suite.tests ?? [implyTest(common.parts.options)];
   const tests = [];
@@ -303,19 +309,18 @@ async function readSuite(given = ".") {
         ? common.loaded
         : await load(test.database, ["tests", i, "database"]);
     const own = readRun(test.run, ["tests", i, "run"]);
-    const expect = readExpectations(test.expect, ["tests", i, "expect"], report);
-    if (expect !== undefined && own.options["expect"] !== undefined) {
+    const ownExpect = readExpectations(test.expect, ["tests", i, "expect"], report);
+    if (ownExpect !== undefined && own.options["expect"] !== undefined) {
       report(["tests", i, "run", "expect"], "is set twice");
     }
+    const expect = ownExpect ?? (own.options["expect"] === undefined ? common.expect : undefined);
     const whole = base && addParts(base, { ...common.parts, options: {} });
+    const options = {
+      ...mergeOptions(common.parts.options, own.options),
+      ...(expect?.length && { expect }),
+    };
     const loaded = whole && {
-      ...addParts(whole, {
-        ...own,
-        options: {
-          ...mergeOptions(common.parts.options, own.options),
-          ...(expect?.length && { expect }),
-        },
-      }),
+      ...searchByDefault(addParts(whole, { ...own, options })),
       origin: { database: file, cwd: ".", test: i },
       scheduleFolder: cwd,
     };
@@ -331,6 +336,12 @@ async function readSuite(given = ".") {
     });
   }
   return { file, tests, problems, report, hasList: suite.tests !== undefined };
+}
+
+/** A test that names neither its trials nor its faults would otherwise pass without any fault. */
+function searchByDefault(loaded: TestSource): TestSource {
+  const isNamed = [...PLAN_OPTIONS, "nemesis"].some((name) => loaded.options[name] !== undefined);
+  return { ...(isNamed ? loaded : withOptions(loaded, { trials: "all" })), isGate: true };
 }
 
 /** Formats a path like `tests[0].run`. */

@@ -152,8 +152,8 @@ export interface DatabaseSupport {
    * `fixedLeader`.
    */
   readonly hasFailover?: boolean;
-  /** Whether registers may get large values. Default: no. */
-  readonly takesLargeValues?: boolean;
+  /** Whether registers may get unusual keys and values. Default: no. */
+  readonly hasEdgeCases?: boolean;
   /** The node that all requests of clients go to at first. Absent: clients use any node. */
   readonly hub?: string;
   /** Whether asking for the leader writes a key, so that a run must not do it all the time. */

@@ -255,3 +255,9 @@ export function findConvergenceLimit(limits: readonly string[]): number | null {
     );
   return bounds.length === 0 ? null : Math.max(...bounds);
 }
+
+/** Whether the expectation is a limit that says something only under a steady load, as on latency. */
+export function needsLoad(text: string): boolean {
+  const parsed = parseExpectation(text);
+  return parsed.kind === "limit" && !["lost writes", "converges within"].includes(parsed.metric);
+}

@@ -178,6 +178,8 @@ const nemesisFields = {
   partitions: z.array(z.enum(PARTITION_PATTERNS)).readonly(),
   /** Set if the trials are drawn during the run instead of being planned. */
   random: z.literal(true).exactOptional(),
+  /** Set if the test is a search on a pool of clusters. `trials` then names its mixes. */
+  search: z.literal(true).exactOptional(),
   /** Set if blocked keys and missed situations are results, as in a sweep, and allow a pass. */
   mayMissAims: z.literal(true).exactOptional(),
   /**

@@ -6,8 +6,16 @@
 import * as z from "zod";
 import type { Outage } from "../../checker/run/outages.js";
 import type { Baseline, Failover, Remark } from "../../checker/run/run-record.js";
+import type { SituationCount } from "../../checker/run/situation-count.js";
 import { SITUATION_IDS } from "../../checker/run/situations.js";
-import { type FaultKind, listClients, type TimedFault, TRIGGERS } from "../../nemesis/fault.js";
+import {
+  type Fault,
+  type FaultKind,
+  listClients,
+  nameFault,
+  type TimedFault,
+  TRIGGERS,
+} from "../../nemesis/fault.js";
 import { oneOf } from "../../nemesis/schedule/fault-params.js";
 import { describeFault } from "../../nemesis/schedule/validate-schedule.js";
 import { CLIENTS } from "../../nemesis/system.js";
@@ -44,23 +52,13 @@ export function describeTrial(names: readonly string[]) {
        */
       family: z.string("a name").max(10_000, "a short name").exactOptional(),
       /**
-       * The family of other trials that have the outage of this trial too. If `kvtest ci` runs that
-       * family, it skips this trial.
-       */
-      repeatedIn: z.string("a name").max(10_000, "a short name").exactOptional(),
-      /**
        * Set if the actions name roles (see `listRoles`) instead of nodes. The roles get their
        * nodes when the trial starts, and anew after each recovery.
        */
       hasRoles: z.literal(true, "true").exactOptional(),
       /** The role or the node that the trial is about, if it is about a single node. */
       subject: z.string().max(100).exactOptional(),
-      /**
-       * Where several clusters share the trials, every cluster runs this trial after its other
-       * trials. By default only one cluster runs a trial.
-       */
-      isOnEveryCluster: z.literal(true, "true").exactOptional(),
-      /** Set if the trial is a walk: it has no load, and nothing that it must bring about. */
+      /** Set if the trial is a walk: it has no steady load, and its faults need not all begin. */
       isWalk: z.literal(true, "true").exactOptional(),
       /** The steps from which the actions of a walk were made, so that it can be shrunk. */
       lines: z
@@ -91,6 +89,13 @@ const describeAction = (names: readonly string[]) =>
       reversion,
       describeSending(names),
       describeRepetition(names),
+      // Reads each key that the trial has written, once at each of these nodes.
+      z.strictObject({
+        kind: z.literal("read-back"),
+        to: describeNodes(names),
+        /** The reading ends if no read is served for this long. */
+        limitMs: milliseconds,
+      }),
       passing,
       // Replaces the load. A trial begins with `{}`, which is the load of the test.
       z.strictObject({ kind: z.literal("load"), load: describeLoad(names) }),
@@ -151,6 +156,10 @@ const describeRepetition = (names: readonly string[]) =>
     request: oneOf(REQUEST_KINDS),
     to: describeNodes(names),
     limitMs: milliseconds,
+    /** So many are to be served, several at a time, and each within `limitMs`. Default: 1. */
+    count: z.int("a count").min(1, "a count").exactOptional(),
+    /** After this time no further one of them is begun. Default: no limit. */
+    withinMs: milliseconds.exactOptional(),
   });
 
 /**
@@ -207,8 +216,9 @@ const describeLoad = (names: readonly string[]) =>
        * - fill: likewise, and they write new objects.
        * - few: they send only enough to keep asking each node.
        * - none: they send only what `send` and `repeat` ask for.
+       * - competing: likewise, but a few of them also send a short burst, mostly for one key.
        */
-      requests: oneOf(["max", "fill", "few", "none"]).exactOptional(),
+      requests: oneOf(["max", "fill", "few", "none", "competing"]).exactOptional(),
       /** How long clients wait for a reply: all of them, those `at` one node, or those listed. */
       timeout: z
         .strictObject({
@@ -246,6 +256,22 @@ export const listFaults = (
     .flatMap(({ actions }) => actions.filter((action) => action.kind === "inject"))
     .map(({ id, fault, after }) => ({ id, fault, after }));
 
+export const POWER_FAILURE = "power failure";
+export const SLOW_DISK = "slow disk";
+
+/**
+ * Names what these faults do, without duplicates. That is mostly their kind. But a power failure says
+ * nothing about damaged files, and a slow disk nothing about a full one.
+ */
+export const listEffects = (faults: readonly Fault[]): readonly string[] => [
+  ...new Set(
+    faults.map((fault) => {
+      if (fault.f === "damage" && fault.damage.kind === "lose-unsynced") return POWER_FAILURE;
+      return fault.f === "disk" && fault.failure.kind === "slow" ? SLOW_DISK : nameFault(fault);
+    }),
+  ),
+];
+
 /** A cluster has the previous version only until its first such trial. */
 export const hasUpgrades = (trial: Trial): boolean =>
   listFaults([trial]).some(({ fault }) => fault.f === "upgrade");
@@ -271,6 +297,7 @@ function estimateAction(action: Action): number {
     case "load":
       return 0;
     case "repeat":
+    case "read-back":
     case "pass":
       return Math.ceil(USUAL_SHARE * action.limitMs);
     case "sleep":
@@ -294,8 +321,8 @@ export const estimateDuration = (trials: readonly Trial[]): number =>
 
 /** What a plan learns from a trial. */
 export interface TrialResult {
-  /** The name of each fault that took effect. */
-  readonly effective: readonly string[];
+  /** The faults that took effect. */
+  readonly effective: readonly Fault[];
   readonly outages: readonly Outage[];
   /** What is known about the failover after the trial. */
   readonly failover?: Failover;
@@ -306,16 +333,13 @@ export interface TrialResult {
 /** What a plan needs to know about its cluster. */
 export type Measured = Pick<Baseline, "leader" | "failover">;
 
-/** What a plan can ask its run. */
-export interface PlanFeedback extends Measured {
-  /** Present if several clusters share the plan. */
-  readonly pickTrial?: PickTrial;
-}
-
 /** Says which trials a run has. */
 export interface Plan {
-  /** Whether the trials are the scripts and walks of kvtest, drawn during the run, or written down. */
-  readonly kind: "standard" | "random" | "written";
+  /**
+   * Whether the trials are the named ones of kvtest, drawn during the run, those of a search, or
+   * written down.
+   */
+  readonly kind: "standard" | "random" | "search" | "written";
   /**
    * The trials that are expected before the run. The run may still change them, and there are
    * none if they are drawn at random.
@@ -323,39 +347,33 @@ export interface Plan {
   readonly known: readonly Trial[];
   readonly needs: FaultNeeds;
   /**
-   * All trials for a cluster with these measurements, without ids for their faults. Only the
-   * standard plan has this function. It alone can be shared among clusters.
-   */
-  readonly arrange?: (measured: Measured) => {
-    readonly trials: readonly Trial[];
-    readonly untested: readonly Remark[];
-    /** Draws further walks by their number, if `trials` has any. */
-    readonly drawWalk: (number: number) => Trial;
-  };
-  /**
    * Yields each trial after receiving the result of the previous trial. Returns what the plan has
    * left out.
    */
-  trials(run: PlanFeedback): AsyncGenerator<Trial, readonly Remark[], TrialResult>;
+  trials(run: Measured): AsyncGenerator<Trial, readonly Remark[], TrialResult>;
 }
 
-/** Leaves out each trial whose outage another of these trials has too. */
-export const dropRepeated = (trials: readonly Trial[]): readonly Trial[] =>
-  trials.filter(
-    ({ repeatedIn }) => !trials.some(({ name, family = name }) => family === repeatedIn),
-  );
-
-/** The trials that clusters divide among themselves. */
-export function listSharedTrials(trials: readonly Trial[]): readonly Trial[] {
-  const shared = trials.filter(({ isOnEveryCluster }) => !isOnEveryCluster);
-  return shared.length > 0 ? shared : trials;
+/** What a cluster of a search says about the trial that it has run and read back. */
+export interface TrialReport {
+  /** What the faults that took effect did, as `listEffects` names it. */
+  readonly effects: readonly string[];
+  /** Whether the situation at which the trial aims has come about, if it aims at one. */
+  readonly aim?: Pick<SituationCount, "name" | "count" | "obstacle" | "isRuledOut">;
+  /** The failover, if the trial has measured it. */
+  readonly failover?: Failover;
+  /** Whether the trial ran to its end. */
+  readonly isWhole: boolean;
+  /** Whether the cluster takes no further trial, because it is broken or has done what it can. */
+  readonly isLast: boolean;
 }
 
 /**
- * Gets what a cluster has measured whenever it is free. Resolves with that cluster's next trial, or
- * with null if the cluster is to end.
+ * Gives a cluster of a search its next trial, with the failover that any cluster has measured. It
+ * gets the report of the trial before, and resolves with null if the cluster is to end.
  */
-export type PickTrial = (measured: Measured) => Promise<Trial | null>;
+export type PickTrial = (
+  ended: TrialReport | null,
+) => Promise<{ readonly trial: Trial; readonly failover?: Failover } | null>;
 
 /** What the cluster must be set up for before it starts. */
 export interface FaultNeeds {
@@ -371,6 +389,8 @@ export interface FaultNeeds {
   readonly slowsClients?: boolean;
   /** Whether kvtest should carry the traffic between the nodes, as walks want. Default: no. */
   readonly isRelayed?: boolean;
+  /** Whether the trials send no unusual keys and values, so that none need be tried. Default: no. */
+  readonly isPlain?: boolean;
 }
 
 export const NO_NEEDS: FaultNeeds = { kinds: [], clients: [], distributions: [] };
@@ -398,3 +418,8 @@ export const mergeNeeds = (a: FaultNeeds, b: FaultNeeds): FaultNeeds => ({
   ...((a.slowsClients === true || b.slowsClients === true) && { slowsClients: true }),
   ...((a.isRelayed === true || b.isRelayed === true) && { isRelayed: true }),
 });
+
+/** Whether the trial is a walk that sends only plain keys and values. */
+export const isPlainWalk = ({ isWalk, actions }: Trial): boolean =>
+  isWalk === true &&
+  !actions.some((action) => "request" in action && action.request === "write-unusual");

@@ -9,7 +9,7 @@
 
 import { rmSync } from "node:fs";
 import { join } from "node:path";
-import { EDGE_CASE_NAMES, type EdgeCaseName, LARGE_VALUES } from "../../checker/edge-cases.js";
+import { EDGE_CASE_NAMES, type EdgeCaseName } from "../../checker/edge-cases.js";
 import { DUMP } from "../../checker/history/operation.js";
 import type { DataCoverage, NodeExit, Remark } from "../../checker/run/run-record.js";
 import { describePlacement } from "../cluster/cluster.js";
@@ -130,7 +130,7 @@ function configure(
     },
     support: {
       ...describeDefinitionSupport(written, placed),
-      takesLargeValues: LARGE_VALUES.some((name) => listWantedEdgeCases(written).includes(name)),
+      hasEdgeCases: listWantedEdgeCases(written).length > 0,
     },
     promises: describePromises(written, placed.nodes),
     defaults,
@@ -329,6 +329,7 @@ export async function connectClients(
   const { definition, cwd } = chosen;
   const { time } = cluster;
   const { test, keyPrefix, failedEdgeCases = [], intactEdgeCases } = context;
+  const { isPlain = false } = context.needs;
 
   // Workloads of users choose their own data.
   const hasEdgeCases = test.workload.isBuiltIn && isRegister(test.workload);
@@ -336,14 +337,16 @@ export async function connectClients(
     (name) => !failedEdgeCases.includes(name) && !harmful.some(({ what }) => what === name),
   );
   const survey = await checkDefinition(cluster, chosen, context, {
-    edgeCases: intactEdgeCases === undefined ? wanted : [],
+    edgeCases: intactEdgeCases === undefined && !isPlain ? wanted : [],
     isOneByOne: earlierExits !== null,
     isFresh: test.expectedChecks.includes("linearizable"),
   });
   const exits = survey?.exits ?? [];
   const tried = survey?.results.edgeCases ?? null;
   let unusual: DataCoverage = {};
-  if (hasEdgeCases) {
+  if (hasEdgeCases && isPlain) {
+    unusual = { ...describeData(definition, context, { untested: [] }, []), edgeCases: [] };
+  } else if (hasEdgeCases) {
     unusual = intactEdgeCases
       ? { edgeCases: intactEdgeCases }
       : describeData(definition, context, tried, harmful);
@@ -353,9 +356,14 @@ export async function connectClients(
     context.observer.warning(`unusual keys and values (\`edgeCases: []\` sends none): ${harm.why}`);
   }
 
-  const encoding = new Encoding(keyPrefix, unusual.edgeCases, (key) =>
-    key.startsWith(PROBE_PREFIX),
-  );
+  // Zero is an edge case too. With any other one listed, and for no key, it is replaced.
+  const encoding = isPlain
+    ? new Encoding(
+        keyPrefix,
+        wanted.filter((name) => name !== "zero"),
+        () => true,
+      )
+    : new Encoding(keyPrefix, unusual.edgeCases, (key) => key.startsWith(PROBE_PREFIX));
   const forms = survey?.forms ?? new ReplyForms();
   // An edge case may have a form of its own: the empty text, for one, is its own base64.
   for (const [kind, form] of context.replyForms ?? []) forms.add(kind, form);
@@ -437,7 +445,7 @@ function listWantedEdgeCases(definition: DatabaseDefinition): readonly EdgeCaseN
 function describeData(
   definition: DatabaseDefinition,
   { test, failedEdgeCases = [] }: StartContext,
-  tried: TriedEdgeCases | null,
+  tried: (Pick<TriedEdgeCases, "untested"> & Partial<TriedEdgeCases>) | null,
   harmful: readonly Remark[],
 ): DataCoverage {
   const wanted = listWantedEdgeCases(definition);

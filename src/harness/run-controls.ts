@@ -31,8 +31,7 @@ export interface RunControls
    */
   readonly command?: string;
   /**
-   * For a test with `trials` that runs on several clusters: chooses the next trial of this cluster.
-   * By default the cluster runs all trials in turn.
+   * For a cluster of a search: chooses its next trial. By default it follows the plan of the test.
    */
   readonly pickTrial?: PickTrial;
 }

@@ -135,7 +135,7 @@ async function runWithDirectory(
         giveWay,
         hosts,
         earlierCommands,
-        // A cluster that shares its trials takes no trial before it is ready, so its start can be
+        // A cluster of a search takes no trial before it is ready, so its start can be
         // cancelled without losing a verdict.
         cancelStart: pickTrial === undefined ? undefined : signal,
         // The run cannot continue without one of its hosts.
@@ -161,9 +161,10 @@ export const SEED_VARIABLE = "KVTEST_SEED";
 const isLoadable = ({ test, loaded }: ResolvedTest): boolean =>
   !needsUserCode(test) || typeof loaded.origin?.database === "string";
 
+/** A simulation is repeated by its own command, unless it was one of many in a search. */
 const canRepeatTrials = (resolved: ResolvedTest): boolean =>
   isLoadable(resolved) &&
-  resolved.test.simulated !== true &&
+  (resolved.test.simulated !== true || resolved.test.nemesis.search === true) &&
   resolved.test.database.isAttached !== true;
 
 /**

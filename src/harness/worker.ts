@@ -16,7 +16,7 @@ import type { PreparedPrograms } from "../core/database.js";
 import { completeObserver, type RunObserver } from "../core/observer.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import { hideInSavedMessage, hideSecrets } from "../core/secrets.js";
-import type { Measured, Trial } from "../core/trial.js";
+import type { PickTrial, TrialReport } from "../core/trial.js";
 import { isUsageError, requireValue, UsageError } from "../core/usage-error.js";
 import type { RunControls } from "./run-controls.js";
 
@@ -59,7 +59,7 @@ export interface OfferedControls {
 /** What a worker can ask of the process that has started it. */
 export interface CallerFunctions {
   notify(id: number, name: Exclude<keyof RunObserver, "cluster">, args: readonly unknown[]): void;
-  pickTrial(id: number, measured: Measured): Promise<Trial | null>;
+  pickTrial(id: number, ended: TrialReport | null): ReturnType<PickTrial>;
   giveWay(id: number, ms: number): Promise<void>;
   /** The worker is about to exit, and this is the outcome of all jobs that it still has. */
   announceExit(outcome: JobOutcome): void;
@@ -120,7 +120,7 @@ export class TestWorker {
         // Within this call, birpc would swallow what the observer throws.
         if (observer) queueMicrotask(() => void Reflect.apply(observer[name], observer, args));
       },
-      pickTrial: async (id, measured) => this.#jobs.get(id)?.pickTrial?.(measured) ?? null,
+      pickTrial: async (id, ended) => this.#jobs.get(id)?.pickTrial?.(ended) ?? null,
       giveWay: async (id, ms) => this.#jobs.get(id)?.giveWay?.(ms),
       announceExit: (outcome) => {
         for (const job of this.#jobs.values()) job.outcomeAtExit ??= outcome;

@@ -12,13 +12,13 @@ import { nameScores, type Scored } from "./scores.js";
 
 /** The options of `kvtest ci`. */
 export interface RunSuiteOptions extends CallOptions {
-  /** Runs only the test or trial with this name, or all whose names contain this text. */
+  /** Runs only the test, mix or trial with this name, or all whose names contain this text. */
   readonly only?: string;
-  /** How long each test tries further walks. Default: "1m". */
+  /** How long each test searches. Default: "1m". */
   readonly for?: Duration;
   /** How often every test runs. Default: 1. */
   readonly runs?: number;
-  /** The clusters that share the trials of a test. Default: as many as the machine has room for. */
+  /** The clusters of a search. Default: as many as the machine has room for. */
   readonly jobs?: number;
   /** Runs one of several parts, such as "1/3". Default: all. */
   readonly shard?: `${number}/${number}`;
@@ -63,8 +63,8 @@ export interface SuiteResult {
 }
 
 /**
- * Gates a store, as `kvtest ci` does. A suite without `tests` gets every script and many walks, on
- * several clusters at once, which takes minutes. Resolves for every verdict.
+ * Gates a store, as `kvtest ci` does. A suite without `tests` gets a search: many walks, on several
+ * clusters at once, for about a minute. Resolves for every verdict.
  *
  * @param file a suite in YAML or TypeScript, or a directory with a `kvtest.config.*`. It must be a
  * file, because the processes of the clusters load it too. Default: the working directory.

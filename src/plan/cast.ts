@@ -83,6 +83,12 @@ const LIMIT_HOLDS = 6;
 
 const DEPOSED_MIN_MS = 1000;
 
+/**
+ * How long a measurement waits for a failover. Election timeouts of 24 s have been seen, and the
+ * first election may end in a tie.
+ */
+export const FAILOVER_LIMIT_MS = 60_000;
+
 /** Gives the nodes their roles, and derives the times from the failover of the cluster. */
 export function createCast({ test, database }: PlanInput, measured: Measured): Cast {
   const { tolerance, support } = database;
@@ -130,9 +136,6 @@ export const withHold = (cast: Cast, holdMs: number): Cast => ({
 export const assumeLeader = ({ database }: PlanInput, measured: Measured): Measured =>
   database.support.faults.hasLeader ? { ...measured, leader: "leader" } : measured;
 
-export const hasElections = ({ hasRoles, failover }: Cast): boolean =>
-  hasRoles && mayFailOver(failover);
-
 /** Whether keys are expected to depend on this node, and others to take them over. */
 export const isReplaceable = ({ failover }: Cast, node: string): boolean =>
   mayFailOver(failover) && (node === "leader" || ifKnown(failover)?.nodes?.includes(node) === true);
@@ -172,19 +175,6 @@ export const slowLinks = ({ nodes }: Cast, to: readonly string[], latencyMs: num
   latencyMs,
   jitterMs: Math.ceil(latencyMs / 2),
 });
-
-/** The messages from one node to another arrive only when their requests have timed out. */
-export const delayPastTimeouts = ({ holdMs }: Cast, from: string, to: string): Fault => ({
-  f: "delay",
-  links: [{ from, to }],
-  latencyMs: 2 * holdMs,
-});
-
-/**
- * Clients with this timeout give up at once and try again, so that failed requests pile up at a
- * node that cannot answer.
- */
-export const IMPATIENT_MS = 50;
 
 /** Until `createNumbering` gives it an id, a fault is its own name. */
 export const inject = (fault: Fault): ActionOf<"inject"> => ({

@@ -1,9 +1,9 @@
 /**
- * The standard plan: the scripts and the walks of the kinds that a test names. Pure.
+ * The standard plan: the named trials and a few walks, of the kinds that a test names. Pure.
  *
  * With `--trials`, a run has the trials that it selects, in an order that the seed varies.
  * Otherwise it has the most informative first, and begins no further one after its time limit.
- * With `--trials random`, walks take turns with drawn scripts and faults until the time limit.
+ * With `--trials random`, walks take turns with drawn faults until the time limit.
  */
 
 import { majorityOf } from "../../checker/base/quorum.js";
@@ -13,19 +13,13 @@ import { ifKnown, mayFailOver, WALK } from "../../checker/run/run-record.js";
 import { nameFault } from "../../nemesis/fault.js";
 import { explainUnsupported } from "../../nemesis/inject/capabilities.js";
 import { createDraw, interpolate, pickOne, shuffle } from "../../nemesis/schedule/draw.js";
-import { findStatedFailover } from "../core/database.js";
-import { isRegister } from "../core/test-spec.js";
 import {
-  type Action,
   estimateDuration,
   findNeeds,
-  hasLoad,
   listFaults,
   type Measured,
   NO_FAULT,
-  type PickTrial,
   type Plan,
-  type PlanFeedback,
   type Trial,
   type TrialResult,
   UNCOUNTED_MESSAGES,
@@ -38,7 +32,6 @@ import {
   hasPowerFailures,
   type PlanInput,
   REVERT_ALL,
-  USUAL_LOAD,
   wait,
 } from "./cast.js";
 import {
@@ -47,23 +40,18 @@ import {
   findDrawnNeeds,
   hasSettings,
 } from "./drawn-faults.js";
-import { saveRequests } from "./gate.js";
+import { drawWalk, listMixes, type MixName } from "./mixes.js";
 import {
   actOnEachNode,
-  CLIENT_SCRIPTS,
+  CLIENT_TRIALS,
   HALF_DONE_WRITES,
-  killAll,
-  LARGE,
   listHalfDoneWrites,
   listPowerFailures,
-  listSlowDiskCrashes,
   measureFailover,
+  NAMED_TRIALS,
   PLANNED_KINDS,
-  SCRIPTS,
   upgradeEachNode,
-  writeLargeValues,
-} from "./scripts.js";
-import { drawWalk, listWalkKinds, WALKS } from "./walk.js";
+} from "./named-trials.js";
 import { createNumbering } from "./written-plan.js";
 
 /** The calm time around the faults of a trial. About half of it comes before them. */
@@ -75,11 +63,8 @@ const CALM: Trial = {
   name: NO_FAULT,
   actions: [{ kind: "load", load: { requests: "max" } }, awaitWrites(CALM_WRITES), wait(CALM_MS)],
 };
-/**
- * The writes that fill the database before its last restart. They are enough for most stores to
- * take two snapshots.
- */
-const MANY_WRITES = 2500;
+/** So many walks does `--trials walk` run, which lets each kind of fault have one. */
+const WALKS = 4;
 /** A run with random trials tries a kind of fault this often before it counts as without effect. */
 const TRIES_MAX = 2;
 
@@ -98,11 +83,10 @@ export function createStandardPlan({ test, database }: PlanInput, problems: stri
   const input = { test: { ...test, nemesis: { ...test.nemesis, faults: kinds } }, database };
 
   if (test.nemesis.random) {
-    const isRelayed = listWalkKinds(input).length > 0;
     return {
       kind: "random",
       known: [],
-      needs: findNeeds([], { ...findDrawnNeeds(input, kinds), isRelayed }),
+      needs: findNeeds([], { ...findDrawnNeeds(input, kinds), isRelayed: hasWalks(input) }),
       trials: (run) => new PlanProgress(input, run).drawTrials(),
     };
   }
@@ -120,10 +104,13 @@ export function createStandardPlan({ test, database }: PlanInput, problems: stri
     kind: "standard",
     known: known.map(createNumbering()),
     needs: findNeeds(trials, hasDrawnFaults ? findDrawnNeeds(input, kinds) : undefined),
-    arrange: (measured) => arrangeTrials(input, measured),
     trials: (run) => new PlanProgress(input, run).trials(),
   };
 }
+
+/** Whether steps can take nodes away. A single node has only the walks of a search. */
+const hasWalks = (input: PlanInput): boolean =>
+  input.test.nodes.length > 1 && listMixes(input).some(({ name }) => name === "usual");
 
 /** After the time limit, a trial begins only if it is the first of its kind of fault. */
 function mayBegin({ test }: PlanInput, trial: Trial, done: readonly Trial[], elapsedMs: number) {
@@ -139,7 +126,7 @@ class PlanProgress {
   readonly #input: PlanInput;
   readonly #number = createNumbering();
   readonly #done: Trial[] = [];
-  #run: PlanFeedback;
+  #run: Measured;
   /** The plan, until another failover is measured. */
   #arranged: ReturnType<typeof arrangeTrials> | null = null;
   #elapsedMs = 0;
@@ -148,17 +135,16 @@ class PlanProgress {
   /** The kinds of faults that have taken effect. */
   readonly #effective = new Set<string>();
 
-  constructor(input: PlanInput, run: PlanFeedback) {
+  constructor(input: PlanInput, run: Measured) {
     this.#input = input;
     this.#run = run;
   }
 
   async *trials(): ReturnType<Plan["trials"]> {
-    const { pickTrial } = this.#run;
-    yield* pickTrial === undefined ? this.#runAll() : this.#runShare(pickTrial);
+    yield* this.#runAll();
 
     const { trials, untested } = this.#arrange();
-    const late = (pickTrial === undefined ? trials : [])
+    const late = trials
       .filter(({ name }) => !this.#done.some((done) => done.name === name))
       .map(({ name }) => ({ what: name, why: "no time; add --trials all", isOptIn: true }));
     return [...late, ...untested];
@@ -169,7 +155,6 @@ class PlanProgress {
     return this.#arranged;
   }
 
-  /** Runs the plan on a single cluster. */
   *#runAll(): Generator<Trial, void, TrialResult> {
     const input = this.#input;
     const { nemesis, timeLimitMs } = input.test;
@@ -198,46 +183,23 @@ class PlanProgress {
     );
   }
 
-  /** Runs the part of the plan that this cluster gets, as one of several. */
-  async *#runShare(pick: PickTrial): AsyncGenerator<Trial, void, TrialResult> {
-    const hasLeases = this.#input.test.nemesis.leaseMs !== undefined;
-    for (;;) {
-      const { leader, failover } = this.#run;
-      const picked = await pick({ leader, failover });
-      if (picked === null) return;
-      // A failover is passed from cluster to cluster only once it is known on whom keys depend.
-      this.#hasFoundOwner ||=
-        failover !== undefined && findStatedFailover(this.#input.database) === undefined;
-      yield* this.#runTrial(saveRequests(picked, { hasLeases }));
-    }
-  }
-
-  /** Gives half of the time to walks, and the rest to any script or to faults of any kind. */
+  /** Gives half of the time to walks of any mix, and the rest to faults of any kind under load. */
   async *drawTrials(): ReturnType<Plan["trials"]> {
     const input = this.#input;
     const { nemesis, seed, timeLimitMs, recoveryTimeoutMs, simulated, rate } = input.test;
     const findCast = (): Cast => createCast(input, assumeLeader(input, this.#run));
 
-    // Races need many requests, and the drawn trials may have few. So a test at full speed begins as
-    // a gate does. The other tests stay cheap, and have more outages.
-    const isFullSpeed = !simulated && rate === null;
-    if (isFullSpeed) yield* this.#runTrial(CALM);
+    // Races need many requests, and the drawn trials may have few. So a test at full speed begins
+    // without faults. The other tests stay cheap, and have more outages.
+    if (!simulated && rate === null) yield* this.#runTrial(CALM);
 
     const measurement = measureFailover(findCast(), nemesis.faults, recoveryTimeoutMs);
     if (findCast().failover === undefined && measurement) yield* this.#runTrial(measurement);
 
     const cast = simulated ? shortenForSimulation(findCast(), input) : findCast();
-    // A simulation is cheap only as long as it has few operations, which rules out most scripts.
-    const scripts = listWholePlan(input, cast)
-      .filter(({ aims }) => !simulated || aims?.includes("far-behind"))
-      .filter((trial) => !trial.obstacle && !trial.measuresFailover && trial.repeatedIn !== WALK);
-
-    // Snapshots and crashes between two calls need load too, which walks cannot replace.
-    const loaded = scripts.filter((trial) => trial !== CALM && hasLoad(trial, "max"));
-    if (isFullSpeed && loaded.length > 0 && this.#elapsedMs < timeLimitMs) {
-      const script = pickOne(loaded, createDraw(seed, 0, "random trial")("loaded"));
-      yield* this.#runTrial(addMargins(input, script, 0));
-    }
+    const mixes = (hasWalks(input) ? listMixes(input) : []).flatMap(({ name, share }) =>
+      Array<MixName>(2 * share).fill(name),
+    );
 
     let walkedMs = 0;
     let turn = 0;
@@ -245,14 +207,12 @@ class PlanProgress {
       const pick = createDraw(seed, turn, "random trial");
       const beganMs = this.#elapsedMs;
       const isWalkDue = turn === 0 ? pick("walk") < 0.5 : 2 * walkedMs <= beganMs;
-      if (isWalkDue && listWalkKinds(input).length > 0) {
+      if (isWalkDue && mixes.length > 0) {
         // With a slow failover, a whole walk could outlast the campaign, and would then not count.
-        const walk = drawWalk(input, cast, seed + turn);
+        const walk = drawWalk(input, cast, { mix: pickOne(mixes, pick("mix")), number: turn });
         const limitMs = Math.max(timeLimitMs, cast.limitMs);
         yield* this.#runTrial(simulated ? walk : { ...walk, limitMs });
         walkedMs += this.#elapsedMs - beganMs;
-      } else if (scripts.length > 0 && pick("script") < (simulated ? 0.1 : 0.5)) {
-        yield* this.#runTrial(addMargins(input, pickOne(scripts, pick("which")), turn));
       } else {
         yield* this.#runTrial(drawOverlappingFaults(input, cast, turn));
       }
@@ -272,7 +232,7 @@ class PlanProgress {
 
   *#runTrial(trial: Trial): Generator<Trial, void, TrialResult> {
     const { failover, outages, effective, elapsedMs } = yield this.#number(trial);
-    for (const kind of effective) this.#effective.add(kind);
+    for (const fault of effective) this.#effective.add(nameFault(fault));
     if (failover !== this.#run.failover) this.#arranged = null;
     this.#run = { ...this.#run, failover };
     this.#elapsedMs = elapsedMs;
@@ -315,7 +275,7 @@ const isWanted = (input: PlanInput, kind: string): boolean =>
   (isPlanned(input, kind) || !PLANNED_KINDS.includes(kind));
 
 /** Chooses the trials for what has been measured, and puts them in order. */
-function arrangeTrials(input: PlanInput, measured: Measured, problems: string[] = []) {
+export function arrangeTrials(input: PlanInput, measured: Measured, problems: string[] = []) {
   const { nemesis, seed } = input.test;
   const cast = createCast(input, assumeLeader(input, measured));
 
@@ -329,7 +289,7 @@ function arrangeTrials(input: PlanInput, measured: Measured, problems: string[] 
   let walks = 0;
   const drawn = chosen
     .filter(({ obstacle }) => obstacle === undefined)
-    .map((trial) => (trial.isWalk ? drawWalk(input, cast, walks++) : trial));
+    .map((trial) => (trial.isWalk ? drawPlannedWalk(input, cast, walks++) : trial));
   const possible = addMeasurement(input, cast, drawn);
   const ordered = nemesis.trials === undefined ? possible : order(possible, seed);
   const untested = chosen.flatMap(({ name, obstacle }) =>
@@ -341,8 +301,15 @@ function arrangeTrials(input: PlanInput, measured: Measured, problems: string[] 
   return {
     trials: ordered.map((trial, i) => (trial.isWalk ? trial : addMargins(input, trial, i))),
     untested,
-    drawWalk: (number: number) => drawWalk(input, cast, number),
   };
+}
+
+/** Each kind of fault gets a walk that has it. The last ones have an operator's too, if there are any. */
+function drawPlannedWalk(input: PlanInput, cast: Cast, number: number): Trial {
+  const mixes = listMixes(input);
+  const hasOperations = number >= WALKS / 2 && mixes.some(({ name }) => name === "operations");
+  const effect = mixes.find(({ name }) => name === "usual")!.effects[number];
+  return drawWalk(input, cast, { mix: hasOperations ? "operations" : "usual", number, effect });
 }
 
 /**
@@ -387,7 +354,6 @@ function addMargins({ test }: PlanInput, trial: Trial, place: number): Trial {
 function listScripts(input: PlanInput, cast: Cast): readonly Candidate[] {
   const { nemesis, nodes } = input.test;
   const { faults: supported } = input.database.support;
-  const hasSlowDisks = nemesis.params?.["disk.failures"]?.some((one) => one === "slow") !== false;
 
   const findUnsupported = (trial: Trial): string | undefined =>
     listFaults([trial]).flatMap((fault) => explainUnsupported(supported, fault) ?? [])[0];
@@ -425,23 +391,20 @@ function listScripts(input: PlanInput, cast: Cast): readonly Candidate[] {
       supported.clientKinds?.some((clientKind) => clientKind === kind);
     // A single node has no links to others.
     const hitsNodes = !hitsClients || nodes.length > 1 || kind === "pause";
-    const ofClients = hitsClients ? CLIENT_SCRIPTS[kind]!(cast) : [];
-    const ofNodes = hitsNodes ? SCRIPTS[kind]!(cast) : [];
-    const ofDisks = kind === "kill" && hasSlowDisks ? listSlowDiskCrashes(cast) : [];
+    const ofClients = hitsClients ? CLIENT_TRIALS[kind]!(cast) : [];
+    const ofNodes = NAMED_TRIALS.flatMap(([own, list]) =>
+      hitsNodes && own === kind ? list(cast) : [],
+    );
 
     // These trials are for sweeps, which ask for them by name.
     const isAsked = kind === "delay" && nemesis.trials?.includes(HALF_DONE_WRITES) === true;
     const ofQuorums = isAsked ? listHalfDoneWrites(cast) : [];
 
-    return [...ofClients, ...ofNodes, ...ofDisks, ...ofQuorums]
+    return [...ofClients, ...ofNodes, ...ofQuorums]
       .filter((trial) => listFaults([trial]).every(({ fault }) => isWanted(input, fault.f)))
       .map((trial, i) => ({
         ...trial,
         hasRoles: cast.hasRoles || undefined,
-        repeatedIn:
-          trial.repeatedIn === WALK && !listWalkKinds(input).includes(kind)
-            ? undefined
-            : trial.repeatedIn,
         // The first script gets no obstacle, so that a kind that is not supported at all is
         // refused.
         obstacle: i === 0 ? undefined : (findDataLoss(cast, trial) ?? findUnsupported(trial)),
@@ -464,18 +427,12 @@ function findDataLoss({ nodes, againstKillingAll }: Cast, trial: Trial): string 
 
 /** Every trial that this cluster can have, as `--trials all` runs them. */
 function listWholePlan(input: PlanInput, cast: Cast): readonly Candidate[] {
-  const { nemesis, nodes } = input.test;
-  const fill: Action[] = [
-    { kind: "load", load: { requests: "fill" } },
-    awaitWrites(MANY_WRITES),
-    USUAL_LOAD,
-  ];
-  const restart = killAll("restart after many writes", nodes, fill);
+  const { nemesis } = input.test;
 
   // Walks and the measurement choose their faults themselves, whatever the settings of a kind are.
   const hasScripts = nemesis.faults.some((kind) => isPlanned(input, kind));
-  const hasWalks = nemesis.trials !== undefined && listWalkKinds(input).length > 0;
-  const walks = Array.from({ length: hasWalks ? WALKS : 0 }, () => UNDRAWN_WALK);
+  const count = nemesis.trials !== undefined && hasWalks(input) ? WALKS : 0;
+  const walks = Array.from({ length: count }, () => UNDRAWN_WALK);
 
   const measurement = measureFailover({ ...cast, canPause: false }, nemesis.faults);
   const unmeasured =
@@ -489,17 +446,10 @@ function listWholePlan(input: PlanInput, cast: Cast): readonly Candidate[] {
         ]
       : [];
 
-  const { workload } = input.test;
-  const hasLarge =
-    input.database.support.takesLargeValues && workload?.isBuiltIn && isRegister(workload);
-  const plannedKinds = nemesis.faults.filter((kind) => isPlanned(input, kind));
-
   return [
     CALM,
     ...listScripts(input, cast),
     ...(hasScripts ? [measurement, ...walks] : unmeasured),
-    hasLarge ? writeLargeValues(cast, plannedKinds) : null,
-    isWanted(input, "kill") ? { ...restart, obstacle: cast.againstKillingAll } : null,
   ].filter((trial) => trial !== null);
 }
 
@@ -551,10 +501,8 @@ function select(
   const wantsAll = including.includes("all");
   const added = new Set(wanted.filter((script) => !plan.includes(script)));
   const chosen = [...plan, ...added].map((script): Candidate => {
-    // A trial that is asked for by name runs even if another one repeats its outages.
-    if (wanted.includes(script) && !unwanted.includes(script)) {
-      return { ...script, repeatedIn: wantsAll ? script.repeatedIn : undefined };
-    }
+    if (wanted.includes(script) && !unwanted.includes(script)) return script;
+
     const name = wantsAll ? script.name : "the other trials";
     return { ...script, name, obstacle: "not selected" };
   });
@@ -566,19 +514,11 @@ function select(
   return chosen;
 }
 
-/**
- * The seed shuffles the scripts, except that the trial without faults is the first, and the trial
- * that leaves many keys to read is the last. The measurement of the failover, and the trial that
- * every cluster runs, come next to these. Large values would burden all later trials, so they precede
- * only the last one, which puts them into a snapshot.
- */
+/** The seed shuffles the trials, but that without faults and the measurement come first. */
 function order(scripts: readonly Trial[], seed: number): readonly Trial[] {
   const rank = (trial: Trial): number => {
     if (trial.name === NO_FAULT) return 0;
-    if (trial.measuresFailover) return 1;
-    if (trial.isOnEveryCluster) return 3;
-    if (trial.name === LARGE) return 4;
-    return hasLoad(trial, "fill") ? 5 : 2;
+    return trial.measuresFailover ? 1 : 2;
   };
   return shuffle(scripts, createDraw(seed, 0, "trials"), "order").toSorted(
     (a, b) => rank(a) - rank(b),

@@ -17,16 +17,38 @@ const WAY_NAMES = [
   "cannot send",
   "cannot receive",
   "cut off from one",
+  "split from as many",
+  "lagging",
+  "answering late",
+  "with slow disks",
+  "up",
 ] as const;
 
-const SERVED_ENDS = ["write", "read", "every key", "many writes"] as const;
+const SERVED_ENDS = [
+  "write",
+  "read",
+  "every key",
+  "takeover",
+  "many writes",
+  "snapshot",
+  "unusual values",
+  "read-back",
+  "a moment",
+  "timers",
+] as const;
 const COUNTED_ENDS = ["messages after a silence", "messages after a write"] as const;
 const END_NAMES = [...SERVED_ENDS, ...COUNTED_ENDS];
 
 /** Latency stretches an election, so that requests and faults arrive within it. */
 export const LATENCIES = { "slow links": 0.005, "very slow links": 0.02 };
 
-const RESTART_NAMES = ["restart", "power failure", "upgrade", "downgrade"] as const;
+const RESTART_NAMES = [
+  "restart",
+  "graceful restart",
+  "power failure",
+  "upgrade",
+  "downgrade",
+] as const;
 
 export const MOMENTS = ["before", "during", "after"] as const;
 
@@ -41,6 +63,10 @@ export interface Walk {
 
 export interface Step extends Sides {
   readonly way: (typeof WAY_NAMES)[number];
+  /** The latency to nodes that are "lagging". Default: none. */
+  readonly lagMs?: number;
+  /** Whether clients compete, so that the step begins right after an acknowledgement. Default: no. */
+  readonly isBusy?: boolean;
   /** The nodes that are killed and started again when the step begins. */
   readonly restarts: readonly string[];
   /** What happens to them. Default: "restart". */
@@ -62,6 +88,7 @@ export interface Step extends Sides {
   readonly reads: number;
 }
 
+/** A single node is on both sides. */
 export interface Sides {
   readonly away: readonly string[];
   readonly present: readonly string[];
@@ -79,7 +106,8 @@ function formatStep(step: Step): string {
   const { away, present, way, restarts, latency, absentWrites, until, messages, reads } = step;
   const count = COUNTED_ENDS.some((end) => end === until) ? `${messages} ` : "";
   const clauses = [
-    `${away.join(" ")} ${way}`,
+    `${away.join(" ")} ${way}${step.lagMs ? ` by ${step.lagMs}ms` : ""}`,
+    step.isBusy && "under load",
     restarts.length > 0 && `${step.restartAs ?? "restart"} ${restarts.join(" ")}`,
     step.action && `${step.action.name} on ${step.action.node} ${step.action.when} that`,
     Object.entries(LATENCIES).find(([, share]) => share === latency)?.[0],
@@ -97,6 +125,8 @@ const COUNT = "[1-9]\\d{0,2}";
 const STEP = new RegExp(
   [
     `^(?<away>[^,]+?) (?<way>${WAY_NAMES.join("|")})`,
+    "((?<=lagging) by (?<lag>[1-9]\\d{0,4})ms|(?<!lagging))",
+    "(?<busy>, under load)?",
     `(, (?<restartAs>${RESTART_NAMES.join("|")}) (?<restarts>[^,]+))?`,
     `(, (?<action>[\\w-]+) on (?<target>[^, ]+) (?<when>${MOMENTS.join("|")}) that)?`,
     `(, (?<latency>${Object.keys(LATENCIES).join("|")}))?`,
@@ -108,8 +138,8 @@ const STEP = new RegExp(
 );
 
 const STEP_FORM = [
-  '"NODES WAY[, RESTART NODES][, ACTION on NODE before|during|after that][, [very] slow links][, N writes to it], until END at NODES[, N reads]"',
-  `WAY is one of: ${WAY_NAMES.join(", ")}`,
+  '"NODES WAY[, under load][, RESTART NODES][, ACTION on NODE before|during|after that][, [very] slow links][, N writes to it], until END at NODES[, N reads]"',
+  `WAY is one of: ${WAY_NAMES.join(", ").replace("lagging", "lagging by Nms")}`,
   `RESTART is one of: ${RESTART_NAMES.join(", ")}`,
   `END is one of: ${[...SERVED_ENDS, ...COUNTED_ENDS.map((end) => `N ${end}`)].join(", ")}`,
 ].join("; ");
@@ -144,7 +174,8 @@ function parseStep(line: string, nodes: readonly string[]): Step | string {
   const when = MOMENTS.find((name) => name === words["when"]);
   const action = when && { name: words["action"]!, node: words["target"]!, when };
   const named = action ? [...restarts, action.node] : restarts;
-  const hasEachNode = [...away, ...present].sort().join() === nodes.toSorted().join();
+  const sides = nodes.length === 1 ? [...nodes, ...nodes] : nodes;
+  const hasEachNode = [...away, ...present].sort().join() === sides.toSorted().join();
   if (!hasEachNode || named.some((node) => !nodes.includes(node))) {
     return `"${line}": expected only the nodes ${nodes.join(" ")}, each either at the beginning or after "at"`;
   }
@@ -156,6 +187,8 @@ function parseStep(line: string, nodes: readonly string[]): Step | string {
     restartAs: RESTART_NAMES.find((name) => name === words["restartAs"]),
     action,
     way: WAY_NAMES.find((name) => name === words["way"])!,
+    lagMs: words["lag"] === undefined ? undefined : Number(words["lag"]),
+    isBusy: words["busy"] !== undefined,
     latency: Object.entries(LATENCIES).find(([name]) => name === words["latency"])?.[1] ?? 0,
     absentWrites: Number(words["writes"] ?? 0),
     until: END_NAMES.find((name) => name === (words["served"] ?? words["counted"]))!,

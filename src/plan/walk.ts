@@ -5,42 +5,48 @@
  * even hides them, because each write brings the logs level and repairs what a fault has left.
  *
  * A step takes some nodes away, in place of those of the step before. It does not ask which node
- * leads: if they were followers, the step ends at once and has cost nothing.
+ * leads: if they were followers, the step ends at once and has cost nothing. `mixes.ts` draws the
+ * steps, and this file turns them into actions.
  */
 
-import * as fc from "fast-check";
-import { majorityOf } from "../../checker/base/quorum.js";
-import { deriveSeed } from "../../checker/base/random.js";
 import { mayFailOver, WALK } from "../../checker/run/run-record.js";
+import { LONG_MS } from "../../checker/run/situations.js";
 import { definitionOf, type Fault } from "../../nemesis/fault.js";
 import { drawFaults } from "../../nemesis/schedule/draw-faults.js";
 import { completeGrudge, type Grudge } from "../../nemesis/schedule/grudge.js";
 import type { Action, Trial } from "../core/trial.js";
+import type { RequestKind } from "../workload/generator.js";
 import { RECENT_KEYS } from "../workload/single-requests.js";
 import {
   type Cast,
   createCast,
   cutPower,
+  FAILOVER_LIMIT_MS,
   inject,
+  injectAfterWrite,
+  listLinks,
   type PlanInput,
+  REVERT_ALL,
   revert,
   slowLinks,
+  wait,
   withHold,
 } from "./cast.js";
 import { describeDraws } from "./drawn-faults.js";
-import { addOperations, changesVersion } from "./walk-operations.js";
-import { formatWalk, LATENCIES, parseWalk, type Sides, type Step, type Walk } from "./walk-text.js";
+import { formatWalk, parseWalk, type Sides, type Step, type Walk } from "./walk-text.js";
 import { createNumbering } from "./written-plan.js";
 
-/** A way to take nodes away. */
+/** A way to take nodes away, or to hinder them. */
 interface Way {
-  /** How often it is drawn, compared with the others. */
-  readonly weight: number;
-  readonly faults: (sides: Sides) => readonly Fault[];
+  readonly faults: (step: Sides & Pick<Step, "lagMs">, holdMs: number) => readonly Fault[];
+  /** The fewest nodes that it takes. Default: 2. */
+  readonly nodesMin?: number;
   /** Set if a leader may stay in office although it cannot serve, so that waiting is in vain. */
   readonly isPartial?: true;
-  /** Set if the step ends with a write, whichever end was drawn. */
+  /** Set if a drawn step ends with a write, whichever end was drawn. */
   readonly needsWrite?: true;
+  /** Set if it is meant to be in effect at the moment of a restart. */
+  readonly precedesRestart?: true;
 }
 
 const cut = (grudge: Grudge): Fault => ({
@@ -55,49 +61,87 @@ const cutBetween = (...sides: readonly (readonly string[])[]): Fault => cut(comp
 const cutOneWay = (senders: readonly string[], receivers: readonly string[]): Fault =>
   cut(Object.fromEntries(receivers.map((receiver) => [receiver, senders])));
 
-const WAYS: Record<Step["way"], Way> = {
-  "cut off": { weight: 8, faults: ({ away, present }) => [cutBetween(away, present)] },
-  killed: { weight: 1, faults: ({ away }) => [{ f: "kill", who: away }] },
-  paused: { weight: 1, faults: ({ away }) => [{ f: "pause", who: away }] },
+const delay = (links: ReturnType<typeof listLinks>, latencyMs = 0): Fault => ({
+  f: "delay",
+  links,
+  latencyMs,
+});
+
+/** How much longer each call of a slow disk takes. */
+const SLOW_DISK_MS = 100;
+
+export const WAYS: Record<Step["way"], Way> = {
+  "cut off": { faults: ({ away, present }) => [cutBetween(away, present)] },
+  killed: { faults: ({ away }) => [{ f: "kill", who: away }] },
+  paused: { faults: ({ away }) => [{ f: "pause", who: away }] },
   // The nodes wake up alone, so that they hear from clients before they hear from their peers.
   // Their answers can be stale only if the others have written meanwhile.
   "paused and cut off": {
-    weight: 3,
     needsWrite: true,
     faults: ({ away, present }) => [cutBetween(away, present), { f: "pause", who: away }],
   },
-  "cannot send": { weight: 1, faults: ({ away, present }) => [cutOneWay(away, present)] },
-  "cannot receive": {
-    weight: 1,
-    faults: ({ away, present }) => [cutOneWay(present, away)],
-    isPartial: true,
-  },
+  "cannot send": { faults: ({ away, present }) => [cutOneWay(away, present)] },
+  "cannot receive": { faults: ({ away, present }) => [cutOneWay(present, away)], isPartial: true },
   // Two nodes compete for the others.
   "cut off from one": {
-    weight: 2,
     faults: ({ away, present }) => [cutBetween(away, present.slice(0, 1))],
     isPartial: true,
   },
+  // Two against two. A fifth node reaches both sides.
+  "split from as many": {
+    faults: ({ away, present }) => [cutBetween(away, present.slice(0, away.length))],
+    nodesMin: 4,
+    isPartial: true,
+  },
+  lagging: {
+    faults: ({ away, present, lagMs }) => [
+      delay([...listLinks(away, present), ...listLinks(present, away)], lagMs),
+    ],
+  },
+  // What one node passes on is committed, but the answer comes after the timeout.
+  "answering late": {
+    faults: ({ away, present }, holdMs) => [
+      delay(listLinks(away, present.slice(0, 1)), Math.ceil(LATE * holdMs)),
+    ],
+    isPartial: true,
+  },
+  // A slow disk stretches the moments between two calls, so that a crash can fall between them.
+  "with slow disks": {
+    faults: ({ away }) => [
+      { f: "disk", who: away, failure: { kind: "slow", on: "write", delayMs: SLOW_DISK_MS } },
+    ],
+    nodesMin: 1,
+    precedesRestart: true,
+  },
+  up: { faults: () => [], nodesMin: 1 },
 };
 
-const RESTARTS: Record<NonNullable<Step["restartAs"]>, (who: readonly string[]) => Fault> = {
+export const RESTARTS: Record<NonNullable<Step["restartAs"]>, (who: readonly string[]) => Fault> = {
   restart: (who) => ({ f: "kill", who }),
+  "graceful restart": (who) => ({ f: "kill", who, signal: "SIGTERM" }),
   "power failure": cutPower,
   upgrade: (who) => ({ f: "upgrade", who }),
   downgrade: (who) => ({ f: "upgrade", who, to: "previous" }),
 };
 
+export const changesVersion = ({ restartAs, restarts }: Step): boolean =>
+  restarts.length > 0 && (restartAs === "upgrade" || restartAs === "downgrade");
+
+/** What the end of a step follows from. */
+interface Bounds extends Pick<Cast, "holdMs" | "writesUntilSnapshot"> {
+  /** The time in which the present nodes should serve. */
+  readonly limitMs: number;
+  /** The time after which they are taken not to serve at all. */
+  readonly takeoverMs: number;
+}
+
 /** What ends a step. */
 interface End {
-  readonly weight: number;
-  /** Its weight in a quick walk. */
-  readonly quickWeight: number;
-  /**
-   * `limitMs` is the time in which the present nodes should serve. No action may send "read-latest",
-   * because `findStep` counts the steps by it.
-   */
-  readonly actions: (step: Step, times: { holdMs: number; limitMs: number }) => Action[];
+  /** No action may send "read-latest", because `findStep` counts the steps by it. */
+  readonly actions: (step: Step, bounds: Bounds) => Action[];
   readonly countsMessages?: true;
+  /** Set if it needs the requests that only a workload of registers has. */
+  readonly needsRegisters?: true;
 }
 
 // The times of a walk are shares of `Cast.holdMs`, in which the timeouts of the cluster expire.
@@ -109,64 +153,84 @@ const START = 0.2;
 const ANSWERS = 0.15;
 /** Within this time a request has reached its node. */
 const ARRIVAL = 0.01;
+/** A message that takes this long has timed out. */
+const LATE = 1.5;
 
-/** The writes of a step that ends after many. They cost as much as all requests of a usual walk. */
-const MANY_WRITES = 100;
-const WRITES_AT_ONCE = 10;
+/** A moment lasts this long, and longer by so many trips of a message to a lagging node. */
+const MOMENT = { ms: 300, trips: 5 };
+/** The writes of a step that ends after many. Nearly each edge case is drawn by one of their keys. */
+export const MANY_WRITES = 100;
+/** The time that a step allows for each of many writes, while other clusters share the machine. */
+const SLOW_WRITE_MS = 32;
 
-const ENDS: Record<Step["until"], End> = {
-  write: {
-    weight: 3,
-    quickWeight: 1,
-    actions: ({ present }, { limitMs }) => [
-      { kind: "repeat", request: "write", to: present, limitMs },
-    ],
-  },
-  read: {
-    weight: 3,
-    quickWeight: 1,
-    actions: ({ present }, { limitMs }) => [
-      { kind: "repeat", request: "read", to: present, limitMs },
-    ],
-  },
+const repeat = (request: RequestKind, to: readonly string[], limitMs: number) =>
+  ({ kind: "repeat", request, to, limitMs }) as const;
+
+const repeatMany = (count: number, single: ReturnType<typeof repeat>): Action => ({
+  ...single,
+  count,
+  withinMs: single.limitMs + SLOW_WRITE_MS * count,
+});
+
+export const ENDS: Record<Step["until"], End> = {
+  write: { actions: ({ present }, { limitMs }) => [repeat("write", present, limitMs)] },
+  read: { actions: ({ present }, { limitMs }) => [repeat("read", present, limitMs)] },
   // In a sharded store, one write says nothing about the keys of the absent nodes.
-  "every key": {
-    weight: 1,
-    quickWeight: 0,
-    actions: (_, { limitMs }) => [{ kind: "await-takeover", limitMs }],
-  },
+  "every key": { actions: (_, { limitMs }) => [{ kind: "await-takeover", limitMs }] },
+  takeover: { actions: (_, { takeoverMs }) => [{ kind: "await-takeover", limitMs: takeoverMs }] },
   // A store that compacts its log early must now send a snapshot. The first requests to the absent
   // nodes have timed out meanwhile, so they get another, which is open when they return.
   "many writes": {
-    weight: 2,
-    quickWeight: 2,
-    actions: ({ away, present }, { holdMs, limitMs }) => [
-      { kind: "repeat", request: "write", to: present, limitMs },
-      ...Array.from(
-        { length: MANY_WRITES / WRITES_AT_ONCE },
-        (): Action => ({
-          kind: "send",
-          request: "write",
-          to: present,
-          count: WRITES_AT_ONCE,
-          limitMs: Math.ceil(ANSWERS * holdMs),
-        }),
-      ),
+    actions: ({ away, present }, { limitMs }) => [
+      repeatMany(MANY_WRITES, repeat("write", present, limitMs)),
       { kind: "send", request: "write", to: away, count: away.length },
+    ],
+  },
+  // A snapshot that is merged into the old state, and does not replace it, brings deleted keys back.
+  snapshot: {
+    actions: ({ away, present }, { limitMs, writesUntilSnapshot }) => [
+      repeatMany(3, repeat("write-delete", present, limitMs)),
+      repeatMany(writesUntilSnapshot, repeat("write-new", present, limitMs)),
+      { kind: "send", request: "write", to: away, count: away.length },
+    ],
+  },
+  // Large values are few, so that even a store that sends its whole log in each message bears them.
+  "unusual values": {
+    actions: ({ present }, { limitMs }) => [
+      repeatMany(MANY_WRITES, repeat("write-unusual", present, limitMs)),
+      repeatMany(4, repeat("write-large", present, limitMs)),
+    ],
+    needsRegisters: true,
+  },
+  // A restart may repair what a node has got wrong while it caught up, so that node is asked before.
+  "read-back": {
+    actions: ({ away }, { limitMs }) => [
+      repeat("write", away, limitMs),
+      { kind: "read-back", to: away, limitMs },
+    ],
+    needsRegisters: true,
+  },
+  "a moment": {
+    actions: ({ way, lagMs = 0 }, { holdMs }) => [
+      wait(MOMENT.ms + (way === "answering late" ? LATE * holdMs : MOMENT.trips * lagMs)),
+    ],
+  },
+  // Leases expire, hints are dropped, and some stores do certain work only when they are idle.
+  timers: {
+    actions: ({ present }, { limitMs }) => [
+      repeat("write", present, limitMs),
+      wait(LONG_MS),
+      repeat("write", present, limitMs),
     ],
   },
   // The first messages after a silence are those of a timeout, such as a request for a vote.
   "messages after a silence": {
-    weight: 3,
-    quickWeight: 1,
     actions: ({ messages }, { holdMs }) => [
       { kind: "pass", count: messages, silenceMs: Math.ceil(SILENCE * holdMs), limitMs: holdMs },
     ],
     countsMessages: true,
   },
   "messages after a write": {
-    weight: 3,
-    quickWeight: 3,
     actions: ({ messages, present }, { holdMs }) => [
       { kind: "send", request: "write", to: present, count: 1 },
       { kind: "pass", count: messages, limitMs: holdMs },
@@ -174,47 +238,6 @@ const ENDS: Record<Step["until"], End> = {
     countsMessages: true,
   },
 };
-
-const STEPS = 10;
-/** The walks that a pass needs. A gate draws more for as long as it has time. */
-export const WALKS = 4;
-
-/** The kinds of faults that the walks of this test use. Empty if it cannot have walks. */
-export function listWalkKinds(input: PlanInput): readonly string[] {
-  const { nemesis, nodes } = input.test;
-  const isExcluded = {
-    partition: !nemesis.partitions.includes("one"),
-    // A node that keeps its data in memory must have caught up before another one is lost.
-    kill: createCast(input, { leader: null }).againstKillingAll !== undefined,
-    pause: false,
-    delay: false,
-  };
-  const kinds = Object.entries(isExcluded)
-    .filter(([kind, excluded]) => !excluded && nemesis.faults.includes(kind))
-    .map(([kind]) => kind);
-  return nodes.length > 1 && kinds.some((kind) => kind !== "delay") ? kinds : [];
-}
-
-/**
- * Draws the walk with this number. The same test, seed and number give the same steps. The first
- * four walks have all kinds of `listWalkKinds`, which must not be empty.
- */
-export function drawWalk(input: PlanInput, cast: Cast, number: number): Trial {
-  const kinds = listWalkKinds(input);
-  const dueKind = kinds[number];
-  const hasDueKind = (steps: readonly Step[]): boolean =>
-    dueKind === undefined ||
-    listActions(steps, input, cast).some((one) => one.kind === "inject" && one.fault.f === dueKind);
-  const isQuick = number >= WALKS && number % 3 !== 0;
-  const walks = describeSteps(input, cast, isQuick).filter(hasDueKind);
-  const seed = deriveSeed(input.test.seed, number, WALK);
-  const [steps] = fc.sample(walks, { seed, numRuns: 1, unbiased: true });
-  return buildWalk(
-    input,
-    { holdMs: cast.holdMs, steps: addOperations(steps!, input, number) },
-    cast,
-  );
-}
 
 /** Turns a walk into a trial, whose faults are not numbered yet. */
 export function buildWalk(
@@ -259,142 +282,34 @@ export function listTurns(trial: Trial, place: number, input: PlanInput): readon
   });
 }
 
-/**
- * Draws a few of the values, from which all steps of one walk then draw. So a series of like steps,
- * such as three without a write, is common (Groce et al., "Swarm Testing", ISSTA 2012, section 1).
- */
-const someOf = <T>(values: readonly T[]): fc.Arbitrary<fc.Arbitrary<T>> =>
-  fc
-    .constantFrom(1, 2, 4)
-    .chain((length) =>
-      fc.array(fc.constantFrom(...values), { minLength: length, maxLength: length }),
-    )
-    .map((some) => fc.constantFrom(...some));
-
-/** Lists the name of each entry as often as its weight says. */
-const listByWeight = <Name extends string, Entry>(
-  table: Readonly<Record<Name, Entry>>,
-  weigh: (entry: Entry) => number,
-): readonly Name[] =>
-  // The tables above have no other keys.
-  (Object.keys(table) as Name[]).flatMap((name) =>
-    Array.from({ length: weigh(table[name]) }, () => name),
-  );
-
-/**
- * The steps of all walks that this test allows.
- *
- * A quick walk stops no process, and mostly cuts nodes off between two messages. It waits for no
- * start and for few elections to end, so it tries more orders of outages in the same time. Each absent
- * node gets writes, so that the logs differ. Without elections, the other walks are quick anyway.
- */
-function describeSteps(
-  input: PlanInput,
-  { failover }: Cast,
-  prefersQuick: boolean,
-): fc.Arbitrary<readonly Step[]> {
-  const { nodes, nemesis, simulated } = input.test;
-  const kinds = listWalkKinds(input);
-  const minority = Math.max(1, nodes.length - majorityOf(nodes.length));
-
-  // To hold messages is to cut their links.
-  const canCount =
-    kinds.includes("partition") && input.database.support.faults.countsMessages === true;
-  const hasFailover = mayFailOver(failover);
-  const isQuick = prefersQuick && canCount && hasFailover;
-  // A campaign draws settings, which may make snapshots frequent, and has the time for them.
-  const { writesUntilSnapshot = Infinity } = input.database.tolerance;
-  const mayCompactEarly =
-    !simulated && (nemesis.random === true || writesUntilSnapshot <= MANY_WRITES);
-
-  const ways = listByWeight(WAYS, ({ faults, weight }) =>
-    faults({ away: [], present: [] }).every(({ f }) => kinds.includes(f)) ? weight : 0,
-  );
-  const ends = listByWeight(ENDS, (end) => {
-    if (end === ENDS["many writes"] && !mayCompactEarly) return 0;
-    if (isQuick) return end.quickWeight;
-    const isPossible = end === ENDS["every key"] ? hasFailover : !end.countsMessages || canCount;
-    return isPossible ? end.weight : 0;
-  });
-
-  const mixes = fc.record({
-    way: someOf(isQuick ? ["cut off" as const] : ways),
-    absent: someOf([1, minority]),
-    // A start costs as much processor time as several steps without one.
-    hasRestart: someOf([false, false, false, false, false, kinds.includes("kill") && !isQuick]),
-    latency: someOf(kinds.includes("delay") ? [0, 0, ...Object.values(LATENCIES)] : [0]),
-    absentWrites: someOf([isQuick ? 1 : 0, 1, 1, 3, 8]),
-    until: someOf(ends),
-    reads: someOf([0, 6, 6]),
-  });
-  return mixes
-    .chain(({ hasRestart, ...mix }) => {
-      const restarts = fc.constantFrom(
-        nodes,
-        ...[...nodes, ...nodes].map((one) => [one]),
-        ...nodes.map((spared) => nodes.filter((one) => one !== spared)),
-      );
-      const step = fc.record({
-        ...mix,
-        nodes: fc.shuffledSubarray([...nodes], { minLength: nodes.length }),
-        restarts: hasRestart.chain((has) => (has ? restarts : fc.constant([]))),
-        messages: fc.constantFrom(1, 2, 2, 3, 4).map((count) => count * minority),
-      });
-      return fc.array(step, { minLength: STEPS, maxLength: STEPS });
-    })
-    .map(alternateNodes);
-}
-
-/** `nodes` are in a drawn order, and the first `absent` of them are taken away. */
-type DrawnStep = Omit<Step, keyof Sides> & {
-  readonly nodes: readonly string[];
-  readonly absent: number;
-};
-
-/** Taking the same node away again would change nothing, so such a step gets other nodes. */
-function alternateNodes(steps: readonly DrawnStep[]): readonly Step[] {
-  const result: Step[] = [];
-  for (const { nodes, absent, ...step } of steps) {
-    const ordered = nodes[0] === result.at(-1)?.away[0] ? nodes.toReversed() : nodes;
-    const way = WAYS[step.way];
-    const until = way.needsWrite ? "write" : step.until;
-    const end = ENDS[until];
-    result.push({
-      ...step,
-      away: ordered.slice(0, absent),
-      present: ordered.slice(absent),
-      until,
-      // While messages are held, no read could be answered.
-      reads: end.countsMessages ? 0 : step.reads,
-    });
-  }
-  return result;
-}
+const NO_LOAD: Action = { kind: "load", load: { requests: "none" } };
+const COMPETITION: Action = { kind: "load", load: { requests: "competing" } };
 
 /** Turns steps into the actions of a trial. */
 function listActions(steps: readonly Step[], input: PlanInput, cast: Cast): readonly Action[] {
   const { nodes } = input.test;
   const { undoable = [] } = input.database.support.faults;
-  const { holdMs, failover } = cast;
+  const { holdMs, failover, writesUntilSnapshot } = cast;
+  const takeoverMs = failover ? cast.limitMs : (input.test.recoveryTimeoutMs ?? FAILOVER_LIMIT_MS);
   const toMs = (share: number): number => Math.ceil(share * holdMs);
 
   // A fault can only lose data that exists, so a write and a change come first. A pass needs a
   // success of each kind of request, so a read follows.
   const actions: Action[] = [
-    { kind: "load", load: { requests: "none" } },
-    { kind: "repeat", request: "write", to: nodes, limitMs: cast.limitMs },
+    NO_LOAD,
+    repeat("write", nodes, cast.limitMs),
     { kind: "send", request: "write", to: nodes, count: 1, limitMs: holdMs },
     { kind: "send", request: "read", to: nodes, count: 1, limitMs: holdMs },
   ];
 
   // New faults begin before the old ones end, so that the cluster cannot recover in between.
   let active: readonly string[] = [];
-  const changeTo = (faults: readonly Fault[]): void => {
+  const changeTo = (faults: readonly Fault[], begin = inject): void => {
     const wanted = new Map(faults.map((fault) => [JSON.stringify(fault), fault]));
     for (const [name, fault] of wanted) {
       // A fault that starts its nodes by itself may have to wait for those that are away.
       const limitMs = definitionOf(fault.f).takesAway === "restarting" ? holdMs : undefined;
-      if (!active.includes(name)) actions.push({ ...inject(fault), ...(limitMs && { limitMs }) });
+      if (!active.includes(name)) actions.push({ ...begin(fault), ...(limitMs && { limitMs }) });
     }
     for (const name of active) {
       if (!wanted.has(name)) actions.push({ kind: "revert", id: name, limitMs: toMs(START) });
@@ -425,20 +340,38 @@ function listActions(steps: readonly Step[], input: PlanInput, cast: Cast): read
 
     const delays =
       step.latency === 0 ? [] : [slowLinks({ ...cast, nodes }, nodes, toMs(step.latency))];
-    const faults = [...way.faults({ away, present }), ...delays];
-    const isHalted = faults.some((fault) => "who" in fault);
+    const faults = [...way.faults(step, holdMs), ...delays];
+    const isHalted = faults.some(({ f }) => f === "kill" || f === "pause");
     const who = step.restarts.filter(
       (node) => !isHalted || present.includes(node) || changesVersion(step),
     );
-    if (who.length > 0) changeTo([...faults, RESTARTS[step.restartAs ?? "restart"](who)]);
-    changeTo(faults);
+    const restart = who.length === 0 ? null : RESTARTS[step.restartAs ?? "restart"](who);
 
     // The first election may end in a tie, so there is time for a second.
     const limitMs = way.isPartial || !mayFailOver(failover) ? holdMs : 2 * holdMs;
+    if (step.isBusy) {
+      // A write that was acknowledged too early is lost only if the fault comes at once. So the
+      // cluster must serve when the restart comes, and again when the outage does.
+      const compete = (): void => void actions.push(repeat("write", nodes, limitMs), COMPETITION);
+      const ongoing = way.precedesRestart ? faults : delays;
+      changeTo(ongoing);
+      compete();
+      if (restart !== null) {
+        changeTo([...ongoing, restart], injectAfterWrite);
+        changeTo(ongoing);
+        compete();
+      }
+      changeTo(faults, injectAfterWrite);
+    } else {
+      if (restart !== null) changeTo([...faults, restart]);
+      changeTo(faults);
+    }
+
     if (step.absentWrites > 0) {
       actions.push({ kind: "send", request: "write", to: away, count: step.absentWrites });
     }
-    actions.push(...end.actions(step, { holdMs, limitMs }));
+    actions.push(...end.actions(step, { holdMs, limitMs, takeoverMs, writesUntilSnapshot }));
+    if (step.isBusy) actions.push(NO_LOAD);
 
     operate("during");
 
@@ -461,20 +394,24 @@ function listActions(steps: readonly Step[], input: PlanInput, cast: Cast): read
       });
     }
 
+    // The next takeover is measured from a whole cluster.
+    if (step.until === "takeover") {
+      actions.push(REVERT_ALL, { kind: "await-recovery" });
+      active = [];
+    }
+
     operate("after");
     if (hasUndo) {
       // A node that is no member any more must not answer from its old state.
-      actions.push(
-        { kind: "repeat", request: "write", to: present, limitMs },
-        { kind: "send", request: "read", to: away, count: RECENT_KEYS, limitMs: toMs(ANSWERS) },
-      );
-      changeTo([]);
-      actions.push(revert(operation!), {
-        kind: "repeat",
-        request: "write",
+      actions.push(repeat("write", present, limitMs), {
+        kind: "send",
+        request: "read",
         to: away,
-        limitMs: cast.limitMs,
+        count: RECENT_KEYS,
+        limitMs: toMs(ANSWERS),
       });
+      changeTo([]);
+      actions.push(revert(operation!), repeat("write", away, cast.limitMs));
     }
   }
   return actions;
@@ -491,7 +428,7 @@ function applySettings(input: PlanInput, fault: Fault, turn: number): Fault {
 
   const [drawn] = drawFaults([fault.f], { ...describeDraws(input), forMs: 1, turn });
   if (fault.f === "kill" && drawn?.f === "kill" && drawn.signal) {
-    return { ...fault, signal: drawn.signal };
+    return { signal: drawn.signal, ...fault };
   }
   if (fault.f === "partition" && drawn?.f === "partition" && drawn.mode) {
     return { ...fault, mode: drawn.mode };

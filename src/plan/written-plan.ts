@@ -8,6 +8,7 @@ import {
   type Action,
   estimateDuration,
   findNeeds,
+  isPlainWalk,
   NO_FAULT,
   type Plan,
   type Trial,
@@ -17,7 +18,7 @@ import { wait } from "./cast.js";
 export const createWrittenPlan = (trials: readonly Trial[]): Plan => ({
   kind: "written",
   known: trials,
-  needs: findNeeds(trials),
+  needs: { ...findNeeds(trials), ...(trials.every(isPlainWalk) && { isPlain: true }) },
   async *trials() {
     yield* trials;
     return [];

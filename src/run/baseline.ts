@@ -31,8 +31,8 @@ export async function measureBaseline(run: ConnectedRun): Promise<Baseline> {
   if (prober === null) return { ...unknown, leader: await findLeader(run) };
 
   // Unless each node serves its own clients, a node that answers reads may never get any.
-  const known = clients.serving === "each" ? clients.knownReaders : undefined;
-  const { services, failed } = await measureServices(run, prober, [...(known?.keys() ?? [])]);
+  const tried = clients.serving === "each" ? clients.knownReaders : undefined;
+  const { services, failed } = await measureServices(run, prober, [...(tried?.keys() ?? [])]);
   const acceptsWrites = services.some(({ kind }) => kind === "write");
   // A cluster that accepts no write yet, such as one in its first election, can be probed later.
   const canProbeKeys = [
@@ -50,11 +50,13 @@ export async function measureBaseline(run: ConnectedRun): Promise<Baseline> {
     return (await prober.send("read", home, "routed", `${PROBE_PREFIX}Absent`)).type !== "ok";
   };
   const failures = await Promise.all(
-    readers.map(async (node) => known?.get(node) ?? failsForAbsentKey(node)),
+    readers.map(async (node) => tried?.get(node) ?? failsForAbsentKey(node)),
   );
 
   // The leader is only a hint that there is one. A trial that needs it looks for it again.
-  const baseline = run.known ?? {
+  // The trials of a search need neither, so its first fault comes at once.
+  const known = run.plan.kind === "search" ? { rate: null, leader: null } : run.known;
+  const baseline = known ?? {
     rate: await measureRate(run, prober),
     leader: await measureLeader(run),
   };

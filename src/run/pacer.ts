@@ -238,7 +238,7 @@ export class Pacer implements Generator {
       if (step === null) return null;
 
       this.#child = step.next;
-      const isWanted = (kindOf(step.op) === "write") === (wants === "write");
+      const isWanted = (kindOf(step.op) === "write") === wants.startsWith("write");
       if (isWanted || !maySkip || draws === DRAWS_MAX) return step.op;
     }
   }

@@ -30,7 +30,7 @@ import { RunTracker } from "./run-tracker.js";
 /** What the caller of `runTrials` provides. */
 export interface RunInput extends Omit<ResolvedTest, "loaded">, StartedDatabase {
   readonly plan: Plan;
-  /** Present if several clusters share the trials of the plan. */
+  /** Present if the cluster is one of a search, which then chooses its trials. */
   readonly pickTrial?: PickTrial;
   readonly journal: UndoJournal;
   readonly history: HistoryWriter;
@@ -149,7 +149,8 @@ function chooseOpenPerClient({ test, workload, plan }: RunInput): number {
   const { rate, concurrency } = test;
   const waitsForReplies =
     needsSessions(test) || workload.isSessionless !== true || plan.needs.clients.length > 0;
-  if (rate === null || concurrency === 1 || waitsForReplies) return 1;
+  const isClosedLoop = rate === null && plan.kind !== "search";
+  if (isClosedLoop || concurrency === 1 || waitsForReplies) return 1;
   return Math.max(1, Math.min(OPEN_PER_CLIENT, Math.floor(CONNECTIONS_MAX / concurrency)));
 }
 
@@ -266,8 +267,8 @@ function chooseRate({ test, observer }: ConnectedRun, baseline: Baseline): numbe
 }
 
 /**
- * Whether this run can pass only if its trials reach their aims. Where clusters share a plan, their
- * runs are judged together, and trials that are drawn without end promise no situation.
+ * Whether this run can pass only if its trials reach their aims. The clusters of a search are
+ * judged together, and trials that are drawn without end promise no situation.
  */
 export const mustReachAims = ({ test: { nemesis }, pickTrial }: RunInput): boolean =>
   pickTrial === undefined && !nemesis.mayMissAims && !nemesis.random;
@@ -280,9 +281,7 @@ function describeRun(run: ConnectedRun, rate: number | null): RunStarted {
     hasRegisters: test.workload.isBuiltIn && isRegister(test.workload),
     writesUntilSnapshot: run.database.tolerance.writesUntilSnapshot ?? WRITES_UNTIL_SNAPSHOT,
     serving,
-    // Where clusters share a plan, each kind must take effect on one of them, and not on each.
-    optional:
-      run.pickTrial || run.database.writeSchedule ? nemesis.faults : (nemesis.optional ?? []),
+    optional: listOptional(run),
     requires: nemesis.mayMissAims ? [] : ["takeovers", ...(mustReachAims(run) ? ["aims"] : [])],
     ...data,
     untested: [...(nemesis.omitted ?? []), ...(data?.untested ?? [])],
@@ -297,4 +296,12 @@ function describeRun(run: ConnectedRun, rate: number | null): RunStarted {
       rate,
     },
   };
+}
+
+/** The kinds of faults that need no effect. In a search, one cluster must show it, and not each. */
+function listOptional({ test: { nemesis }, plan, pickTrial, database }: RunInput) {
+  if (pickTrial) return [...new Set([...nemesis.faults, ...plan.needs.kinds])];
+  if (database.writeSchedule) return nemesis.faults;
+  // Nobody has asked for the slow disks of a search.
+  return plan.kind === "search" ? ["disk"] : (nemesis.optional ?? []);
 }

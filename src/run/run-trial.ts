@@ -7,6 +7,7 @@
 
 import { formatNumber } from "../../checker/base/text.js";
 import type { OpEvent } from "../../checker/history/event.js";
+import { isRefusal } from "../../checker/history/outcome.js";
 import { findFailoverMs, hasFailedOver, type Outage } from "../../checker/run/outages.js";
 import {
   ifKnown,
@@ -15,6 +16,7 @@ import {
   type TrialStart,
 } from "../../checker/run/run-record.js";
 import { ANY_UPDATE } from "../../checker/run/services.js";
+import { createDraw, pickOne } from "../../nemesis/schedule/draw.js";
 import { restrictFault } from "../../nemesis/schedule/restrict-fault.js";
 import { sleepUntil } from "../../nemesis/timeout.js";
 import { homeOfThread } from "../core/client.js";
@@ -52,6 +54,8 @@ export interface TrialOutcome extends Pick<TrialResult, "effective" | "outages">
   readonly actions: readonly Action[];
   /** What the trial left out, because the database did not acknowledge writes in time. */
   readonly untested: readonly Remark[];
+  /** Whether the time of the trial was over before its end. */
+  readonly isCut: boolean;
   /** Whether a wait for writes or probes was in vain. */
   readonly hasStalled: boolean;
   /**
@@ -72,7 +76,9 @@ export async function runTrial(run: Run, trial: Trial): Promise<TrialOutcome> {
   // The faults that must begin. A drawn fault may turn out to be impossible when its time comes,
   // and a trial may end at a recovery.
   const planned =
-    run.plan.kind === "random" || isWalk ? [] : listFaults([trial]).map(({ id }) => id);
+    ["random", "search"].includes(run.plan.kind) || isWalk
+      ? []
+      : listFaults([trial]).map(({ id }) => id);
   const mayEndEarly = hasAction(trial, "await-recovery");
   const faults = mayEndEarly ? planned.slice(0, 1) : planned;
   run.history.record("trial", { name, family, faults, aims, cast, isWalk });
@@ -102,6 +108,23 @@ const WARM_UP_MAX_MS = 30_000;
 
 /** A request is repeated at most this often within its limit. */
 const REPETITIONS_MAX = 25;
+
+/** Of many requests that are to be served, so many are open at a time. */
+const REQUESTS_AT_ONCE = 8;
+
+/**
+ * Competing clients read what another one has just written, and change one key. They stop after some
+ * requests, and do not wait long for an answer, or soon all of them would wait for a slow node.
+ */
+const COMPETITION = { clients: 6, requests: 40, waitMs: 100 };
+const COMPETING_REQUESTS: readonly RequestKind[] = [
+  "read-latest",
+  "read-shared",
+  "read-shared",
+  "write-shared",
+  "write-shared",
+  "write-new",
+];
 
 /** The requests per second and node of the load "few". */
 const FEW_REQUESTS = 15;
@@ -140,6 +163,8 @@ class ActionInterpreter {
   #isHolding = false;
   /** Aborted when the time of the trial is over. */
   readonly #overdue = new AbortController();
+  /** Aborted when the clients that compete now are to stop. */
+  #competition = new AbortController();
 
   constructor(run: Run, trial: Trial, names: Names) {
     const { pacer, history, tracker, rate } = run;
@@ -189,11 +214,12 @@ class ActionInterpreter {
       try {
         actions = await this.#performAll();
       } finally {
+        this.#competition.abort();
         await this.#releaseMessages();
       }
       await this.#faults.revert("all");
       const isLight = isWalk === true || this.#load.requests === "few";
-      this.#setLoad(isLight ? { requests: this.#load.requests } : {});
+      this.#setLoad(isLight ? { requests: isWalk ? "none" : "few" } : {});
 
       // Without a write nothing is tested, and the time of a short run may be over before a slow
       // database has acknowledged one.
@@ -208,6 +234,7 @@ class ActionInterpreter {
       return {
         actions,
         untested: this.#untested,
+        isCut: this.#overdue.signal.aborted,
         hasStalled: this.#hasStalled,
         effective: this.#faults.effective,
         outages: tracker.timeline.outages.slice(earlierOutages),
@@ -293,7 +320,9 @@ class ActionInterpreter {
       case "send":
         return this.#takeTime(this.#send(action));
       case "repeat":
-        return this.#takeTime(this.#repeat(action));
+        return this.#takeTime(action.count ? this.#repeatMany(action) : this.#repeat(action));
+      case "read-back":
+        return this.#takeTime(this.#readBack(action));
       case "pass":
         return this.#takeTime(this.#pass(action));
       case "await-requests":
@@ -384,8 +413,10 @@ class ActionInterpreter {
     const writes = clients.homes.map((home) =>
       this.#repeat({ kind: "repeat", request: "write", to: [home], limitMs }, ended),
     );
-    const isServed = (await Promise.all(writes)).every(Boolean);
-    return isServed && this.#whole.tracker.sinceReverted.serves({ node: null, kind: ANY_UPDATE });
+    const isEachServed = (await Promise.all(writes)).every(Boolean);
+    return (
+      isEachServed && this.#whole.tracker.sinceReverted.serves({ node: null, kind: ANY_UPDATE })
+    );
   }
 
   /**
@@ -405,10 +436,7 @@ class ActionInterpreter {
       asked.add(node);
       const answer = await this.#request(request, node);
       asked.delete(node);
-      if (answer === null || tracker.timeline.isAway(answer.redirectedTo ?? answer.node ?? null)) {
-        return;
-      }
-      if (answer.type === "ok") served.abort();
+      if (isServed(answer, tracker)) served.abort();
     };
 
     for (let turn = 0; turn < REPETITIONS_MAX && !ended.aborted; turn++) {
@@ -417,6 +445,61 @@ class ActionInterpreter {
       await sleepUntil(time.nowMs() + limitMs / REPETITIONS_MAX, ended, time);
     }
     return served.signal.aborted;
+  }
+
+  /** Goes on until `count` requests are served, one is not, or the time is over. */
+  async #repeatMany(action: ActionOf<"repeat">): Promise<void> {
+    const { request, to, count = 1, withinMs = Infinity } = action;
+    const { time, signal, tracker } = this.#run;
+    const endMs = time.nowMs() + withinMs;
+    let begun = 0;
+    let served = 0;
+
+    const work = async (first: number): Promise<void> => {
+      // Each worker stays with its node for as long as that one serves.
+      for (let turn = first; begun < count && time.nowMs() < endMs && !signal.aborted; ) {
+        begun++;
+        const asked = this.#request(request, to[turn % to.length]!);
+        if (!isServed(await this.#within(action.limitMs, asked), tracker)) {
+          turn++;
+          if (!(await this.#repeat(action))) return;
+        }
+        served++;
+      }
+    };
+    await Promise.all(Array.from({ length: REQUESTS_AT_ONCE }, (_, first) => work(first)));
+
+    if (served < count && time.nowMs() >= endMs && !signal.aborted) {
+      const what = `${formatNumber(count)} writes in one outage`;
+      this.#untested.push({ what, why: "the database did not acknowledge them in time" });
+    }
+  }
+
+  async #readBack({ to, limitMs }: ActionOf<"read-back">): Promise<void> {
+    const count = this.#run.tracker.recentKeys.size;
+    for (const node of to) {
+      await this.#repeatMany({ kind: "repeat", request: "read-each", to: [node], limitMs, count });
+    }
+  }
+
+  /** Lets a few clients compete, until they have sent their requests or the load changes. */
+  #compete(): void {
+    const { test, history, time, tracker } = this.#run;
+    const signal = AbortSignal.any([this.#competition.signal, this.#run.signal]);
+    const pick = createDraw(test.seed, history.events, "competition");
+
+    const work = async (client: number): Promise<void> => {
+      for (let n = 0; n < COMPETITION.requests && !signal.aborted; n++) {
+        const kind = pickOne(COMPETING_REQUESTS, pick(`${client}/${n}/kind`));
+        const node = pickOne(test.nodes, pick(`${client}/${n}/node`));
+        const dueMs = time.nowMs() + COMPETITION.waitMs / 2;
+        const answer = await this.#within(COMPETITION.waitMs, this.#request(kind, node));
+        // A node that refuses at once would use up the requests.
+        const isAnswered = isServed(answer, tracker) || isRefusal(answer?.error ?? "");
+        if (!isAnswered) await sleepUntil(dueMs, signal, time);
+      }
+    };
+    for (let client = 0; client < COMPETITION.clients; client++) void work(client);
   }
 
   /** If the node has no clients of its own, any client sends the request wherever it usually does. */
@@ -466,17 +549,25 @@ class ActionInterpreter {
   }
 
   #setLoad(load: Load): void {
-    const { pacer, history, threads, workload, database, parameters, rate } = this.#run;
-    const { requests, timeout } = load;
+    const { threads, rate } = this.#run;
+    const { timeout } = load;
+    // Competing clients send single requests, as all others in a walk.
+    const requests = load.requests === "competing" ? "none" : load.requests;
+    this.#competition.abort();
+    this.#competition = new AbortController();
 
     threads.chooseTimeout = (client) => {
       const isElsewhere = timeout?.at !== undefined && !this.#isAt(client, timeout.at);
       return isElsewhere || timeout?.clients?.includes(client) === false ? undefined : timeout?.ms;
     };
     const isSamePace = requests === this.#load.requests;
-    this.#load = load;
-    if (isSamePace || rate === 0) return;
+    this.#load = { ...load, requests };
+    if (!isSamePace && rate !== 0) this.#setPace(requests);
+    if (load.requests === "competing") this.#compete();
+  }
 
+  #setPace(requests: Load["requests"]): void {
+    const { pacer, history, workload, database, parameters, rate } = this.#run;
     if (requests === "none") {
       const single = workload.walk?.({ ...parameters, first: history.counts.invoke });
       pacer.setRate(0, history.now(), true);
@@ -572,7 +663,9 @@ class ActionInterpreter {
     if (signal.aborted || tracker.hasFailed) return;
 
     if (timeline.open.length > 0) history.record("keys", keys);
-    this.#hasStalled ||= keys.blocked.length > 0 && !this.#trial.isWalk;
+    // Only a walk that measures the failover gives each takeover its whole time.
+    const { isWalk, measuresFailover } = this.#trial;
+    this.#hasStalled ||= keys.blocked.length > 0 && (!isWalk || measuresFailover === true);
 
     if (holdMs !== undefined && keys.blocked.length === 0 && !timeline.open.some(hasFailedOver)) {
       await sleepUntil(startMs + holdMs, signal, run.time);
@@ -615,6 +708,10 @@ class ActionInterpreter {
     this.#untested.push({ what: this.#trial.name, why });
   }
 }
+
+/** Whether a node that is not away has itself served the request, after any redirect. */
+const isServed = (answer: OpEvent | null, { timeline }: Run["tracker"]): boolean =>
+  answer?.type === "ok" && !timeline.isAway(answer.redirectedTo ?? answer.node ?? null);
 
 const LEADER_POLL_MS = 100;
 

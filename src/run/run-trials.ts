@@ -8,13 +8,22 @@
  */
 
 import { setMaxListeners } from "node:events";
+import { isDeepStrictEqual } from "node:util";
 import { formatDuration, formatList } from "../../checker/base/text.js";
 import { findFailoverMs, hasFailedOver, type Outage } from "../../checker/run/outages.js";
 import { type Failover, ifKnown, mayFailOver, type Remark } from "../../checker/run/run-record.js";
 import { listSilentNodes } from "../../checker/run/services.js";
 import { countSituations, LONG_MS, listMissed } from "../../checker/run/situations.js";
 import { findStatedFailover } from "../core/database.js";
-import { listFaults, type Plan, type Trial } from "../core/trial.js";
+import {
+  hasUpgrades,
+  listEffects,
+  listFaults,
+  type PickTrial,
+  type Plan,
+  type Trial,
+  type TrialReport,
+} from "../core/trial.js";
 import { wait } from "../plan/cast.js";
 import { createNumbering } from "../plan/written-plan.js";
 import { measureBaseline } from "./baseline.js";
@@ -57,7 +66,7 @@ export async function runTrials(input: RunInput, measure = measureBaseline): Pro
     watchLeader(run, watching.signal);
 
     if (listSilentNodes(run.serving, run.baseline).length === 0) {
-      await runEachTrial(run);
+      await (run.pickTrial ? runPickedTrials(run, run.pickTrial) : runEachTrial(run));
       if (!signal.aborted) await readBackAll(run);
     }
     history.record("end", { interrupted: input.signal.aborted });
@@ -74,9 +83,9 @@ export async function runTrials(input: RunInput, measure = measureBaseline): Pro
  * cannot go on.
  */
 async function runEachTrial(run: Run): Promise<void> {
-  const { plan, baseline, history, tracker, time, pickTrial } = run;
+  const { plan, baseline, history, tracker, time } = run;
   const done: Trial[] = [];
-  const trials = repeatMissed(run, plan.trials({ ...baseline, pickTrial }), done);
+  const trials = repeatMissed(run, plan.trials(baseline), done);
   const untested: Remark[] = [];
   const startMs = time.nowMs();
 
@@ -120,6 +129,62 @@ async function runEachTrial(run: Run): Promise<void> {
     untested: [{ what: "the remaining trials", why: "the run ended early" }],
     faults,
   });
+}
+
+/**
+ * Runs the trials that a search gives to this cluster, each with a read-back and a report. A cluster
+ * ends at its first violation, so that the trial which caused it is the last one.
+ */
+async function runPickedTrials(run: Run, pickTrial: PickTrial): Promise<void> {
+  const { history, tracker } = run;
+  const number = createNumbering();
+  const done: Trial[] = [];
+  const untested: Remark[] = [];
+
+  let picked = tracker.hasFailed ? null : await pickTrial(null);
+  while (picked !== null) {
+    if (picked.failover && !isDeepStrictEqual(picked.failover, run.baseline.failover)) {
+      run.baseline = { ...run.baseline, failover: picked.failover };
+      history.record("measured", picked.failover);
+    }
+
+    const trial = number(picked.trial);
+    run.onTrials?.([...done, trial]);
+    const outcome = await runTrial(run, trial);
+    done.push({ ...trial, limitMs: undefined, actions: outcome.actions });
+    run.onTrials?.(done);
+    untested.push(...outcome.untested);
+
+    const failover = noteFailover(run, trial, outcome);
+    const isRead = outcome.hasRecovered && (await readBack(run, trial));
+    picked = await pickTrial({
+      effects: listEffects(outcome.effective),
+      aim: countAim(run, trial, outcome),
+      failover,
+      isWhole: isRead && !outcome.isCut,
+      isLast:
+        !isRead ||
+        run.endTrials.aborted ||
+        hasUpgrades(trial) ||
+        failover?.state === "blocked" ||
+        run.hasViolation?.() === true,
+    });
+  }
+  history.record("left-out", { untested, faults: [] });
+}
+
+/** How often the cluster has been in the situation at which the trial aims, if there is one. */
+function countAim(run: Run, { aims = [] }: Trial, { untested }: TrialOutcome): TrialReport["aim"] {
+  const soFar = aims.length > 0 && run.readHistory?.();
+  const found = soFar && countSituations(soFar)?.situations.find(({ id }) => id === aims[0]);
+  if (!found) return undefined;
+
+  // What the trial had to leave out, a second try would leave out too.
+  const { name, count, obstacle, isRuledOut } = found;
+  const [remark] = untested;
+  return remark && obstacle === null
+    ? { name, count, obstacle: remark.why, isRuledOut: true }
+    : { name, count, obstacle, isRuledOut };
 }
 
 const needsTakeover = ({ aims }: Trial): boolean => aims?.includes("all-served") === true;
@@ -167,8 +232,11 @@ function findBlocked(trial: Trial, { outages, hasStalled }: TrialOutcome): Outag
   return last && findFailoverMs(last.keys) === null ? last : undefined;
 }
 
-/** Records what a trial has shown about the failover, for the plan and for the verdict. */
-function noteFailover(run: Run, trial: Trial, outcome: TrialOutcome): void {
+/**
+ * Records what a trial has shown about the failover, for the plan and for the verdict. Returns it if
+ * other clusters can rely on it.
+ */
+function noteFailover(run: Run, trial: Trial, outcome: TrialOutcome): Failover | undefined {
   const { outages } = outcome;
   const { history, observer, baseline } = run;
   const times = outages.flatMap(({ keys }) => findFailoverMs(keys) ?? []);
@@ -178,11 +246,11 @@ function noteFailover(run: Run, trial: Trial, outcome: TrialOutcome): void {
         "writes succeeded without the leader, but this test has no trials about elections; state the time of a failover in the definition, such as `failover: 2s`",
       );
     }
-    return;
+    return undefined;
   }
 
   const stuck = findBlocked(trial, outcome);
-  if (stuck === undefined && !trial.measuresFailover) return;
+  if (stuck === undefined && !trial.measuresFailover) return undefined;
 
   // Without probes, each outage has lasted until a write of the clients succeeded.
   const waitsMs = times.length > 0 ? times : outages.map(({ fromMs, toMs }) => toMs - fromMs);
@@ -202,7 +270,10 @@ function noteFailover(run: Run, trial: Trial, outcome: TrialOutcome): void {
     ? owners.length > 0 || (outages.length > 0 && !baseline.canProbeKeys)
     : outages.length === run.test.nodes.length;
   const isWhole = isConfirmed && !run.signal.aborted && !run.tracker.hasFailed;
-  if (trial.measuresFailover && (stuck || isWhole)) observer.learned({ failover });
+  if (!trial.measuresFailover || !(stuck || isWhole)) return undefined;
+
+  observer.learned({ failover });
+  return failover;
 }
 
 function describeBlocked({ keys: { blocked }, nodes, how, fromMs, toMs }: Outage): string {

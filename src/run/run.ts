@@ -254,8 +254,11 @@ async function record(
   // time.
   const checkSoon = (): void => {
     const beganMs = time.nowMs();
+    const before = process.cpuUsage();
     check(config.simulated === true ? GROWTH.inSimulations : 1, false);
-    const tookMs = time.nowMs() - beganMs;
+    // On a busy machine, most of the time that has passed went to other processes.
+    const { user, system } = process.cpuUsage(before);
+    const tookMs = Math.min(time.nowMs() - beganMs, (user + system) / 1000);
     cancelCheck = time.after(Math.max(CHECK_MS, (recordingRuns * tookMs) / CHECK_SHARE), checkSoon);
   };
   let cancelCheck = failFast ? time.after(CHECK_MS, checkSoon) : () => undefined;

@@ -15,8 +15,8 @@ interface RunningFault extends TimedFault {
 }
 
 export class TrialFaults {
-  /** The name of each fault that took effect. */
-  readonly effective: string[] = [];
+  /** The faults that took effect. */
+  readonly effective: Fault[] = [];
   readonly #run: Run;
   readonly #runner: ReturnType<typeof createFaultRunner>;
   readonly #running = new Set<RunningFault>();
@@ -99,14 +99,13 @@ export class TrialFaults {
   }
 
   #record(event: ScheduleEvent): void {
-    const { id, f, phase, value } = event;
-    if (phase === "end" && value["effective"] === true) this.effective.push(f);
+    const { id, phase, value } = event;
+    const { fault } = this.#injected.findLast((one) => one.id === id)!;
+    if (phase === "end" && value["effective"] === true) this.effective.push(fault);
 
     this.#noteComingAndGoing(event);
 
-    const clients = listClients(this.#injected.findLast((one) => one.id === id)!.fault).map(
-      numberOfClient,
-    );
+    const clients = listClients(fault).map(numberOfClient);
     const hitsClients = phase === "begin" && clients.length > 0;
     this.#run.history.fault(hitsClients ? { ...event, value: { ...value, clients } } : event);
     this.#run.observer.fault(event);

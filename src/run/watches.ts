@@ -46,13 +46,13 @@ function recordExit(run: Run, exit: NodeExit): void {
  * what the nodes have logged or replied.
  */
 export function checkDisk(
-  { dir, test, history, plan }: Pick<Run, "dir" | "test" | "history" | "plan">,
+  { dir, test, history }: Pick<Run, "dir" | "test" | "history">,
   output: readonly string[] = [],
 ): boolean {
   if (dir === undefined || test.simulated === true) return false;
 
   // The fault "disk" causes the same errors on purpose.
-  const lines = plan.needs.kinds.includes("disk") ? [] : output;
+  const lines = test.nemesis.faults.includes("disk") ? [] : output;
   const isFull = isDiskFull(dir, lines);
   if (!isFull && !lines.some((line) => READ_ONLY.test(line))) return false;
 

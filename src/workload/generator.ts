@@ -25,10 +25,27 @@ export interface Invocation {
 }
 
 /**
- * The single requests of a trial. "read-latest" reads what the latest acknowledged write wrote, and
- * "write-large" creates a key whose values are large.
+ * The single requests of a trial. A workload without such requests sends any read or any write.
+ *
+ * - read-latest reads what the latest acknowledged write wrote.
+ * - read-shared and write-shared go to the key for which clients compete.
+ * - read-each reads the keys that were written, one after the other.
+ * - write-new, write-unusual and write-large create a key: a plain one, one with an edge case, and
+ *   one whose values are large.
+ * - write-delete deletes a key, if the workload has deletes.
  */
-export const REQUEST_KINDS = ["write", "read", "read-latest", "write-large"] as const;
+export const REQUEST_KINDS = [
+  "read",
+  "read-latest",
+  "read-shared",
+  "read-each",
+  "write",
+  "write-shared",
+  "write-new",
+  "write-unusual",
+  "write-large",
+  "write-delete",
+] as const;
 export type RequestKind = (typeof REQUEST_KINDS)[number];
 
 export interface GeneratorContext {

@@ -5,9 +5,9 @@
 
 import { isArray } from "../../checker/base/json.js";
 import { uniformIndex } from "../../checker/base/random.js";
-import { EDGE_CASES } from "../../checker/edge-cases.js";
+import { EDGE_CASES, PLAIN_PREFIX } from "../../checker/edge-cases.js";
 import type { Json, OpEvent } from "../../checker/history/event.js";
-import { generateObservingOps, type Op, type Random } from "./generate-ops.js";
+import { generateObservingOps, type Op } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
 
 interface Options {
@@ -30,46 +30,83 @@ interface State {
 
 /** Reads and changes go to so many of the latest keys. */
 export const RECENT_KEYS = 6;
+/** Competing clients move to another key after so many requests, which keeps its check quick. */
+const REQUESTS_PER_SHARED_KEY = 100;
 
 const WRITES = ["create", "create", "create", "create", "cas", "overwrite", "delete"] as const;
 
-/** Generates the request that `context.wants` names. Its usual keys begin with "v". */
-export const generateSingleRequests = (options: Options): Generator =>
-  generateObservingOps<State>({
-    seed: options.seed,
+/** Generates the request that `context.wants` names. Its usual keys are plain, such as "v17". */
+export function generateSingleRequests(options: Options): Generator {
+  const { seed, first, values = Infinity } = options;
+  // These two grow with the walk, so they are changed in place. The pacer sends whatever is drawn.
+  const written = new Set<string>();
+  let unread = written.values();
+  const takeUnread = (): string | undefined =>
+    unread.next().value ?? (unread = written.values()).next().value;
+
+  return generateObservingOps<State>({
+    seed,
     state: { hasSentCas: false, sent: [], acknowledged: [] },
-    op(n, random, _, state, { wants }) {
-      if (wants === "write") return drawWrite(options.first + n, random, state, options);
-      if (wants === "write-large") return createLarge(options.first + n, options);
+    op(n, random, _, state, { wants = "read" }) {
+      const number = first + n;
+      const value = number % values;
+      const create = (prefix: string): Op => ({ f: "write", key: prefix + number, value });
+      const read = (key = state.sent[n % state.sent.length] ?? PLAIN_PREFIX + first): Op => ({
+        f: "read",
+        key,
+      });
+      const shared = PLAIN_PREFIX + (number - (n % REQUESTS_PER_SHARED_KEY));
+      const existing = state.acknowledged.filter((write) => write.value !== null);
+      const change = (
+        kind: (typeof WRITES)[number],
+        old: (typeof existing)[number] | undefined,
+      ) => {
+        if (kind === "create" || old === undefined) return create(PLAIN_PREFIX);
+        if (kind === "cas" && options.hasCas) {
+          return { f: "cas", key: old.key, value: [old.value, value] };
+        }
+        const isDelete = kind === "delete" && options.hasDeletes;
+        return { f: "write", key: old.key, value: isDelete ? null : value };
+      };
 
-      const latest = wants === "read-latest" ? state.acknowledged.at(-1)?.key : undefined;
-      return { f: "read", key: latest ?? state.sent[n % state.sent.length] ?? `v${options.first}` };
+      switch (wants) {
+        case "read":
+          return read();
+        case "read-latest":
+          return read(state.acknowledged.at(-1)?.key);
+        case "read-shared":
+          return read(shared);
+        case "read-each":
+          return read(takeUnread());
+        case "write": {
+          // A pass needs a success of each kind of request, so the first change is a compare-and-set.
+          const needsCas = options.hasCas && !state.hasSentCas;
+          const kind = needsCas ? "cas" : WRITES[uniformIndex(random("kind"), WRITES.length)]!;
+          return change(kind, existing[uniformIndex(random("key"), existing.length)]);
+        }
+        case "write-shared": {
+          const old = existing.find(({ key }) => key === shared);
+          return old && random("kind") < 0.5
+            ? change("cas", old)
+            : { f: "write", key: shared, value };
+        }
+        case "write-new":
+          return create(PLAIN_PREFIX);
+        case "write-unusual":
+          return create("u");
+        case "write-large":
+          return create(EDGE_CASES[n % 4 === 3 ? "very large values" : "large values"].prefix);
+        case "write-delete":
+          return change("delete", existing[n % existing.length]);
+        default:
+          return wants satisfies never;
+      }
     },
-    observe: noteWrite,
+    observe(state, event) {
+      if (event.f !== "read" && event.key !== null) written.add(event.key);
+      return noteWrite(state, event);
+    },
   });
-
-/** One of four such keys gets a very large value. */
-function createLarge(number: number, { values = Infinity }: Options): Op {
-  const { prefix } = EDGE_CASES[number % 4 === 3 ? "very large values" : "large values"];
-  return { f: "write", key: `${prefix}${number}`, value: number % values };
-}
-
-function drawWrite(
-  number: number,
-  random: Random,
-  { acknowledged, hasSentCas }: State,
-  options: Options,
-): Op {
-  const value = number % (options.values ?? Infinity);
-  // A pass needs a success of each kind of request, so the first change is a compare-and-set.
-  const kind =
-    options.hasCas && !hasSentCas ? "cas" : WRITES[uniformIndex(random("kind"), WRITES.length)];
-  const existing = acknowledged.filter((write) => write.value !== null);
-  if (kind === "create" || existing.length === 0) return { f: "write", key: `v${number}`, value };
-
-  const { key, value: old } = existing[uniformIndex(random("key"), existing.length)]!;
-  if (kind === "cas" && options.hasCas) return { f: "cas", key, value: [old, value] };
-  return { f: "write", key, value: kind === "delete" && options.hasDeletes ? null : value };
 }
 
 function noteWrite(state: State, { type, f, key, value }: OpEvent): State {

@@ -78,7 +78,6 @@ test("a suite without tests keeps all its trials, and the new test runs often, w
   expect(tests.at(-1)!.isSeeded).toBe(false);
   expect(tests.map(({ name, runs }) => [name, runs])).toEqual([
     ["all trials", 1],
-    ...["list-append", "scan", "watch", "lock"].map((name) => [`all trials: ${name}`, 1]),
     ["leader down: data was lost", 5],
   ]);
 });

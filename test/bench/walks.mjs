@@ -1,4 +1,4 @@
-// Measures how many outages the walks of a gate make in a second, compared with the scripts that
+// Measures how many outages the walks of a gate make in a second, compared with the named trials that
 // take one node away under load. Run it after a build, on an idle machine:
 //
 //   node test/bench/walks.mjs [time of the walks] [definition of a database] [command...]
@@ -25,12 +25,10 @@ function measure(trials) {
   const { status, stdout, stderr } = spawnSync(process.execPath, words, { cwd, encoding: "utf8" });
   if (status !== 0) throw new Error(stdout + stderr);
 
-  const [{ outline, tookMs, otherDirs }] = JSON.parse(stdout).results[0].attempts;
+  const [{ outline, tookMs }] = JSON.parse(stdout).results[0].attempts;
   const { outages } = outline.reached.totals;
   const seconds = tookMs / 1000;
-  console.log(
-    `${trials}: ${outages} outages in ${seconds.toFixed(0)} s on ${otherDirs.length + 1} clusters; ${outline.outcomes}`,
-  );
+  console.log(`${trials}: ${outages} outages in ${seconds.toFixed(0)} s; ${outline.outcomes}`);
   return outages / seconds;
 }
 

@@ -199,7 +199,7 @@ test("SIGKILL leaves no process of a cluster that has served an earlier run", as
 test("--fail-fast stops the runs in progress", async () => {
   const stale = "read-from: any, write-quorum: 0, replication-delay: 300..400";
   const tests = `[{ name: endless, run: { nodes: 1, time-limit: 1000, rate: 10 } }, { name: stale, run: { nodes: 2, time-limit: 2, ${stale} } }]`;
-  writeFileSync(join(dir, "kvtest.config.yaml"), `tests: ${tests}`);
+  writeFileSync(join(dir, "kvtest.config.yaml"), `run: { nemesis: none }\ntests: ${tests}`);
   const { exitCode, stdout } = await campaign(
     "--runs",
     "1",

@@ -84,7 +84,7 @@ longTest(
     const suite = join(dir, "kvtest.config.yaml");
     writeFileSync(
       suite,
-      "tests: [{ name: calm, run: { simulate: true, nodes: 3, time-limit: 1 } }]\n",
+      "tests: [{ name: calm, run: { simulate: true, nemesis: none, nodes: 3, time-limit: 1 } }]\n",
     );
     const start = (runs: string) => campaign("--runs", runs, "--jobs", "1", "--out", "results");
     expect((await start("3")).exitCode).toBe(0);

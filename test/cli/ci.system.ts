@@ -29,7 +29,7 @@ const database = (more: string) => `
   ${http}
 `;
 const suite = (more: string, tests: string) => `database:${database(more)}
-run: { nodes: 3, time-limit: 2s, rate: 150 }
+run: { nodes: 3, time-limit: 2s, rate: 150, nemesis: none }
 tests:
 ${tests}
 `;
@@ -118,10 +118,10 @@ describe.skipIf(!hasPython)("an HTTP store written in Python", () => {
 
 test("an interrupted suite lists the trials that have not ended in JUnit", async () => {
   const dir = project(`
-run: { nodes: 3, rate: 50 }
+run: { mode: raft, nodes: 3, rate: 50 }
 tests:
   - { name: first, run: { trials: all } }
-  - { name: second, run: { trials: all nodes killed } }
+  - { name: second, run: { trials: all nodes down } }
 `);
   const junit = join(dir, "junit.xml");
   const listSkipped = (): readonly string[] => {
@@ -130,23 +130,23 @@ tests:
   };
   const running = kvtest(["ci", "--junit", "junit.xml", "--jobs", "1", "--seed", "1"], dir);
   await until(
-    "the trial without faults has ended",
+    "the first walk has ended",
     listSkipped,
-    (names) => names.length > 0 && !names.includes("first: no fault"),
+    (names) => names.length > 0 && !names.includes("first: takeovers"),
   );
 
   running.kill("SIGINT");
   expect((await running).exitCode).toBe(2);
   expect(listSkipped()).toEqual(
-    expect.arrayContaining(["first: walk", "second: all nodes killed"]),
+    expect.arrayContaining(["first: long", "second: all nodes down"]),
   );
-  expect(listSkipped()).not.toContain("first: no fault");
+  expect(listSkipped()).not.toContain("first: takeovers");
   expect(readFileSync(junit, "utf8")).toContain('failures="0" errors="2"');
 });
 
 test("a database that does not start makes its test unknown, and the other tests still run", async () => {
   const dir = project(`
-run: { nodes: 2, time-limit: 1s }
+run: { nodes: 2, time-limit: 1s, nemesis: none }
 tests:
   - name: broken
     database: { name: broken, start: { command: "false" }, ${http} }

@@ -9,7 +9,7 @@ import { project } from "./suite-project.js";
 
 describe("a suite of simulated tests", () => {
   const dir = project(`
-run: { simulate: true, time-limit: 2s, rate: 300, nodes: 3, workload: unique-register }
+run: { simulate: true, nemesis: none, time-limit: 2s, rate: 300, nodes: 3, workload: unique-register }
 tests:
   - { name: sequencer, run: { mode: sequencer, set: reads=eventual, seed: 1 }, expect: [sequential, read-your-writes] }
   - { name: followers, run: { read-from: any, write-quorum: 0, replication-delay: 50..100, seed: 1 }, expect: causal }
@@ -100,7 +100,7 @@ tests:
 
 longTest("a test passes if it fails as expected, also in the JSON report", async () => {
   const dir = project(`
-run: { simulate: true, nodes: 3, time-limit: 2s, rate: 150, workload: unique-register, read-from: any, write-quorum: 0, replication-delay: 50..100 }
+run: { simulate: true, nemesis: none, nodes: 3, time-limit: 2s, rate: 150, workload: unique-register, read-from: any, write-quorum: 0, replication-delay: 50..100 }
 tests:
   - { name: reads, expected: invalid, expect: stale reads < 1 % }
 `);
@@ -114,21 +114,15 @@ tests:
   expect(report.results[0]?.attempts[0]?.seed).toBe(5);
 });
 
-longTest(
-  "parts divide the scripts of a test among them, and each has walks, whatever their seeds are",
-  async () => {
-    const dir = project("run: { mode: raft, nodes: 3 }");
-    const list = async (...args: readonly string[]): Promise<readonly string[]> =>
-      (await kvtestHere(["ci", "--list", ...args], dir)).stdout.split("\n").slice(1);
-    const parts = [
-      await list("--shard", "1/3"),
-      await list("--shard", "2/3"),
-      await list("--shard", "3/3"),
-    ];
-    expect(parts.flat().toSorted()).toEqual([...(await list()), "  walk", "  walk"].toSorted());
-    for (const trials of parts) expect(trials.length).toBeGreaterThan(3);
-  },
-);
+test("each part has every search, and the parts divide the other tests", async () => {
+  const dir = project(`
+run: { mode: raft, nodes: 3 }
+tests: [{ name: a }, { name: b, run: { nemesis: kill } }, { name: c, run: { nemesis: pause } }]`);
+  const list = async (part: string) =>
+    (await kvtestHere(["ci", "--list", "--shard", part], dir)).stdout.match(/^\w/gm)?.join();
+
+  expect([await list("1/2"), await list("2/2")]).toEqual(["a,c", "a,b"]);
+});
 
 test("a mistake in the suite is written to JUnit too", async () => {
   const dir = project("tests: [{ name: wrong, run: { nodes: three } }]");
@@ -221,7 +215,7 @@ test("missing and invalid suites exit with 254", async () => {
     `"line 2: tests[0].run: invalid value for --nodes: "many" (expected an integer from 1 to 50)"`,
   );
   expect(wrong.stderr).not.toContain("    at ");
-  writeFileSync(join(dir, "kvtest.config.yaml"), "tests: [{ name: a }]\n");
+  writeFileSync(join(dir, "kvtest.config.yaml"), "tests: [{ name: a, run: { nemesis: kill } }]\n");
   const none = await kvtestHere(["ci", "--only", "b"], dir);
   expect(none.exitCode).toBe(254);
   expect(linesWith(none.stderr, "--only")).toMatchInlineSnapshot(
@@ -232,7 +226,7 @@ test("missing and invalid suites exit with 254", async () => {
   expect(existsSync(join(dir, "runs"))).toBe(false);
 });
 
-test("--only knows the trials about elections, although only a run can find the leader", async () => {
+test("--only takes a mix, or a trial about elections, although only a run can find the leader", async () => {
   const dir = project(`
 database:
   name: store
@@ -240,9 +234,10 @@ database:
   start: { command: node, args: ["{port}", "{peers}"] }
   http: { read: { path: "/{key}" }, write: { path: "/{key}" } }`);
 
-  const { stdout, stderr } = await kvtestHere(["ci", "--list", "--only", "quiet time"], dir);
+  const list = (only: string) => kvtestHere(["ci", "--list", "--only", only], dir);
 
-  expect(stdout, stderr).toContain("leader lost after a quiet time");
+  expect((await list("busy")).stdout).toBe("busy\n  busy");
+  expect((await list("leader down")).stdout).toContain("n2 down");
 });
 
 longTest(
@@ -250,7 +245,7 @@ longTest(
   async () => {
     const dir = project(`
 run: { simulate: true, nodes: 3, rate: 100, workload: unique-register, read-from: any, write-quorum: 1 }
-tests: [{ name: followers, run: { trials: [isolated, all nodes killed] }, expect: fresh }]
+tests: [{ name: followers, run: { trials: [isolated, all nodes down] }, expect: fresh }]
 `);
     const { exitCode, stdout } = await kvtestHere(["ci", "--quiet", "--seed", "1"], dir);
     expect(exitCode).toBe(1);
@@ -258,7 +253,7 @@ tests: [{ name: followers, run: { trials: [isolated, all nodes killed] }, expect
 
     // A follower may lag in any trial, so chance decides which of the other two fails as well.
     const staleReads = [
-      ...stdout.matchAll(/^ +(?:.* isolated \(n\d\)|all nodes killed) {2,}(\S+)/gm),
+      ...stdout.matchAll(/^ +(?:.* isolated \(n\d\)|all nodes down) {2,}(\S+)/gm),
     ];
     expect(staleReads.map(([, count]) => Number(count) > 0)).toBeOneOf([[true], [true, true]]);
   },
@@ -268,7 +263,7 @@ longTest(
   "a test with several runs ends at its first failure, and the next test has all its runs",
   async () => {
     const dir = project(`
-run: { simulate: true, time-limit: 1s, nodes: 3 }
+run: { simulate: true, nemesis: none, time-limit: 1s, nodes: 3 }
 tests:
   - { name: followers, runs: 3, run: { read-from: any, write-quorum: 0, replication-delay: 50..100 }, expect: fresh }
   - { name: leader, runs: 2 }

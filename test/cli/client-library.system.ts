@@ -41,7 +41,7 @@ export default {
       }),
     }),
   },
-  tests: [{ name: "calm", run: { nodes: 1, timeLimit: "2s", rate: 100 }, expect: "linearizable" }],
+  tests: [{ name: "calm", run: { nemesis: "none", nodes: 1, timeLimit: "2s", rate: 100 }, expect: "linearizable" }],
 };
 ${more}
 `;

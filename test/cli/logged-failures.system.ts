@@ -5,7 +5,7 @@ import { linesWith } from "../support/wording.js";
 import { kvtest, kvtestHere } from "./kvtest.js";
 import { createQuirkyProject } from "./suite-project.js";
 
-const rest = "tests: [{ name: short, run: { time-limit: 1s } }]";
+const rest = "tests: [{ name: short, run: { nemesis: none, time-limit: 1s } }]";
 
 test.each([
   ["is reported beside a pass", "failOnLog: [^FATAL]", 0],

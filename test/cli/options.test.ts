@@ -144,7 +144,7 @@ longTest("a failure in ci prints the command that repeats its last attempt", asy
   expect((await here(command)).exitCode).toBe(1);
   expect(["faults.json", "history.jsonl"].map(readLatest)).toEqual(recorded);
   expect(lastLine((await here("ci --shard 2/2")).stderr)).toMatchInlineSnapshot(
-    `"--shard 2/2: no test or trial is left for this part (use fewer parts)"`,
+    `"--shard 2/2: no test is left for this part (use fewer parts)"`,
   );
 });
 
@@ -161,7 +161,7 @@ longTest.each([
 
 longTest("a suite and the command line expect the same things", async () => {
   const run =
-    "simulate: true, nodes: 3, time-limit: 1, rate: 200, workload: list-append, set: isolation=read-committed";
+    "simulate: true, nemesis: none, nodes: 3, time-limit: 1, rate: 200, workload: list-append, set: isolation=read-committed";
   writeSuite(
     `run: { ${run} }\ntests: [{ name: weak, expect: [read-committed] }, { name: strong, expect: [serializable, converges] }]`,
   );

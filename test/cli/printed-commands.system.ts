@@ -19,7 +19,7 @@ const listFolders = (dir: string): readonly string[] =>
 const STALE = `--simulate --nodes 3 --rate 100 --time-limit 1 --workload register --mode leader
   --write-quorum 0 --read-from any --replication-delay 100 --expect linearizable`;
 const SUITE = `
-run: { simulate: true, nodes: 3, rate: 100, time-limit: 1, replication-delay: 100 }
+run: { simulate: true, nemesis: none, nodes: 3, rate: 100, time-limit: 1, replication-delay: 100 }
 tests: [{ name: "the follower's reads", run: { write-quorum: 0, read-from: any } }]`;
 
 test.each([

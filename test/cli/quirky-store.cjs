@@ -14,7 +14,7 @@ if (quirks.includes("panics")) console.error("panic: index out of range [recover
 async function serve(request, response) {
   const body = await text(request).catch(() => null);
   const isIgnored =
-    quirks.includes("ignores-updates") && /k\d+$/.test(request.url) && data.has(request.url);
+    quirks.includes("ignores-updates") && /[kv]\d+$/.test(request.url) && data.has(request.url);
   if (request.method === "PUT" && body !== null && !isIgnored) data.set(request.url, body);
   response.end(data.get(request.url) ?? "null");
 }

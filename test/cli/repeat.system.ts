@@ -70,7 +70,7 @@ test.concurrent("a fix is confirmed although it makes the followers refuse reads
 
 test("a gate prints its failure, and then shrinks the walk in the time that it has left", async () => {
   const dir = freshDir();
-  writeSuite(dir, { trials: "walk", nemesis: "partition" }, { failover: "never" });
+  writeSuite(dir, { trials: "usual", nemesis: "partition" }, { failover: "never" });
   const args = ["ci", "--quiet", "--seed", "1", "--jobs", "2", "--for", "5m"];
   const ci = await runInProject(dir, args, { READS: "local" });
 

@@ -201,7 +201,7 @@ longTest(
       "leader isolated (n1)",
       "Served by: n1",
       "Read back: the last write",
-      "long partition of leader",
+      "one follower cannot receive",
       "not tested, because these settings let no other node take over",
       "p99",
     ]) {

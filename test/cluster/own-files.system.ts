@@ -125,7 +125,7 @@ test.runIf(HAS_NAMESPACES)(
   async () => {
     const home = createHome({
       "db.yaml": DEFINITION,
-      "suite.yaml": `database: ${DEFINITION}\nretries: 0\ntests: [{ name: a, run: { nodes: 1, time-limit: 1s, set: "API_TOKEN=canary-suite" } }]`,
+      "suite.yaml": `database: ${DEFINITION}\nretries: 0\ntests: [{ name: a, run: { nemesis: none, nodes: 1, time-limit: 1s, set: "API_TOKEN=canary-suite" } }]`,
       ".env": "UNUSUAL=canary-file",
       "documents/thesis": "kvtest ".repeat(100),
       "data/customer": "earlier",

@@ -11,10 +11,9 @@ import type { ParseResult } from "../../src/core/test-spec.js";
 import {
   type Action,
   estimateDuration,
-  findNeeds,
   isWait,
   listFaults,
-  type PlanFeedback,
+  type Measured,
   type Trial,
 } from "../../src/core/trial.js";
 import type { GivenOptions } from "../../src/option.js";
@@ -59,7 +58,7 @@ export const withFaults = (
  */
 export async function unfoldPlan(
   resolved: ResolvedTest,
-  cluster: Partial<PlanFeedback> & { readonly idle?: readonly string[] } = {},
+  cluster: Partial<Measured> & { readonly idle?: readonly string[] } = {},
 ) {
   const {
     leader = null,
@@ -67,14 +66,16 @@ export async function unfoldPlan(
     idle = [],
   } = cluster;
   let failover = findStatedFailover(resolved.database);
-  const plan = createPlan(resolved).trials({ ...cluster, leader, failover });
+  const plan = createPlan(resolved).trials({ leader, failover });
 
   const trials: Trial[] = [];
   let next = await plan.next();
   while (next.done !== true) {
     trials.push(next.value);
     if (next.value.measuresFailover) failover = measured;
-    const effective = findNeeds([next.value]).kinds.filter((kind) => !idle.includes(kind));
+    const effective = listFaults([next.value]).flatMap(({ fault }) =>
+      idle.includes(fault.f) ? [] : fault,
+    );
     next = await plan.next({
       effective,
       failover,

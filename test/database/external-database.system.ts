@@ -111,7 +111,7 @@ test("a suite accepts a database and its settings like the command line", async 
   writeFileSync(
     join(dir, "kvtest.config.yaml"),
     `database: ledger.ts
-run: { workload: bank, operations: 450, rate: 300 }
+run: { nemesis: none, workload: bank, operations: 450, rate: 300 }
 retries: 3
 tests:
   - { name: checked, expect: bank, unknown: retry }

@@ -765,10 +765,14 @@ function readCoverage(history: string): {
   return { edgeCases, untested: Object.fromEntries(untested.map(({ what, why }) => [what, why])) };
 }
 
-const LARGE = { trials: "large values", timeLimit: undefined };
+const LARGE = {
+  faults:
+    "walk with waits of 5000ms; n2 up, until unusual values at n1; n2 up, until write at n1, 6 reads",
+  timeLimit: undefined,
+};
 
 test.each([4096, 65_535])(
-  "the trial of large values finds a follower that keeps %i characters",
+  "a walk about data finds a follower that keeps %i characters",
   async (length) => {
     const follower: Follower = (data, request) =>
       keepTexts()(new Map([...data].map(([key, text]) => [key, text.slice(0, length)])), request);

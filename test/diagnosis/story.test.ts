@@ -46,7 +46,7 @@ test.each([
   ["empty text", 'runKEY = "" (stands for 4)'],
   ["keys that end in a space", '"runKEY " = 4'],
 ])("a write with the edge case %s appears as it was sent", (edgeCase, sent) => {
-  const keys = Array.from({ length: 1000 }, (_, i) => `v${i}`);
+  const keys = Array.from({ length: 1000 }, (_, i) => `u${i}`);
   const key = keys.find((one) => findEdgeCase(one, [edgeCase]) !== null)!;
   const run = recordRun([WALK, write("n1", key, 4), read("n2", key, null)], [edgeCase]);
   expect(printSteps(run)[1]).toBe(`  > n1 acknowledges ${sent.replace("KEY", key)}.`);

@@ -1,10 +1,10 @@
 /** What plans make of the actions, the versions and the client of a definition. */
 
 import { expect, test } from "vitest";
-import { createPlan } from "../../src/config/choose-plan.js";
-import { withSeed } from "../../src/config/resolve-test.js";
+import { listSubjects } from "../../src/config/further-tests.js";
 import { loadSuite } from "../../src/config/suite.js";
 import { listFaults, type Trial } from "../../src/core/trial.js";
+import { drawTrial, listShares } from "../../src/plan/shares.js";
 import { buildWalk, readWalk } from "../../src/plan/walk.js";
 import { project } from "../cli/suite-project.js";
 import { hideFolders } from "../support/wording.js";
@@ -19,42 +19,41 @@ async function load(fields: object, run = {}) {
     failover: "1s",
     ...fields,
   };
-  return (await loadSuite(project(JSON.stringify({ database, run })), 1)).tests;
+  const { tests } = await loadSuite(project(JSON.stringify({ database, run })), 1);
+  return listSubjects(tests[0]!.resolved);
 }
 
-async function drawWalks(fields: object) {
-  const { resolved } = (await load(fields)).at(-1)!;
-  const { drawWalk } = createPlan(resolved).arrange!({ leader: null });
-  return { resolved, walks: Array.from({ length: 30 }, (_, number) => drawWalk(number)) };
+/** The walks about operations of the first subject, or of that whose name has this prefix. */
+async function drawWalks(fields: object, prefix = "") {
+  const { resolved } = (await load(fields)).subjects.find((one) => one.prefix === prefix)!;
+  const share = listShares(resolved).find(({ name }) => name === "operations")!;
+  const walks = Array.from({ length: 30 }, (_, number) => drawTrial(resolved, share, { number }));
+  return { resolved, walks };
 }
 
-test("a gate has a trial for each action, and a test for upgrades and each further kind of request", async () => {
+test("a gate needs an effect of each action, and has clusters for upgrades and each further kind of request", async () => {
   const client = { command: "node", operations: ["read", "write", "transact", "watch"] };
-  const tests = await load({ client, actions: ACTIONS, previous: { start: { command: "sh" } } });
-  expect(
-    tests.map(({ resolved: { test } }) => [
-      test.workload.name,
-      test.nemesis.faults.includes("upgrade"),
-    ]),
-  ).toEqual([
-    ["unique-register", false],
-    ["unique-register", true],
-    ["list-append", false],
-    ["watch", false],
+  const previous = { start: { command: "sh" } };
+  const { subjects } = await load({ client, actions: ACTIONS, previous });
+  const listOperations = ({ resolved }: (typeof subjects)[number]) =>
+    listShares(resolved).find(({ name }) => name === "operations")?.effects;
+  expect(subjects.map((one) => [one.resolved.test.workload.name, listOperations(one)])).toEqual([
+    ["unique-register", ["compact", "replace"]],
+    ["unique-register", undefined],
+    ["unique-register", ["upgrade"]],
+    ["list-append", undefined],
+    ["watch", undefined],
   ]);
-  expect(createPlan(tests[0]!.resolved).known.map(({ family }) => family)).toEqual(
-    expect.arrayContaining(["compact", "replace"]),
-  );
 
-  expect(await load({ client }, { workload: "register" })).toHaveLength(1);
-  expect(await load({ client, promises: { transactions: null, watch: false } })).toHaveLength(1);
+  const listPrefixes = async (fields: object, run = {}) =>
+    (await load({ client, ...fields }, run)).subjects.map(({ prefix }) => prefix).join("");
+  expect(await listPrefixes({})).toBe("list-append: watch: ");
+  expect(await listPrefixes({}, { workload: "register" })).toBe("");
+  expect(await listPrefixes({ promises: { transactions: null, watch: false } })).toBe("");
 });
 
 test("walks have each action before, during and after outages, and their lines give the same walk", async () => {
-  const { resolved, walks } = await drawWalks({
-    actions: ACTIONS,
-    previous: { image: "old", allowsDowngrade: true },
-  });
+  const { resolved, walks } = await drawWalks({ actions: ACTIONS });
   const steps = walks.flatMap((walk) => readWalk(walk, resolved)!.steps);
   expect(
     new Set(steps.flatMap(({ action }) => (action ? action.name + action.when : []))).size,
@@ -66,7 +65,7 @@ test("a member is removed only while it is away, and is back before the next ste
   const { resolved, walks } = await drawWalks({ actions: { replace: ACTIONS.replace } });
   for (const walk of walks) {
     for (const { action, away } of readWalk(walk, resolved)!.steps) {
-      if (action) expect(away).toEqual([action.node]);
+      if (action) expect(away).toContain(action.node);
     }
 
     const active = new Set<string>();
@@ -85,7 +84,7 @@ test("a member is removed only while it is away, and is back before the next ste
 test.each([false, true])(
   "each walk upgrades all nodes, and goes back only if allowed (%s)",
   async (allowsDowngrade) => {
-    const { walks } = await drawWalks({ previous: { image: "old", allowsDowngrade } });
+    const { walks } = await drawWalks({ previous: { image: "old", allowsDowngrade } }, "upgrade: ");
     const listChanges = (walk: Trial) =>
       listFaults([walk])
         .map(({ fault }) => fault)
@@ -138,10 +137,8 @@ test("mistakes in actions and versions are refused", async () => {
 
 test("a further test that does not fit the options of the gate is listed as not tested", async () => {
   const client = { command: "node", operations: ["read", "write", "watch"] };
-  const [first, ...further] = await load({ client }, { set: { "workload.cas": "off" } });
-  const remark = { what: "watch", why: expect.stringContaining("workload.cas=off") };
+  const { subjects, untested } = await load({ client }, { set: { "workload.cas": "off" } });
 
-  expect(further).toEqual([]);
-  expect(first!.resolved.test.nemesis.omitted).toContainEqual(remark);
-  expect(withSeed(first!.resolved, 99).test.nemesis.omitted).toContainEqual(remark);
+  expect(subjects.filter(({ prefix }) => prefix !== "")).toEqual([]);
+  expect(untested).toEqual([{ what: "watch", why: expect.stringContaining("workload.cas=off") }]);
 });

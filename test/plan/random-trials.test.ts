@@ -91,7 +91,7 @@ longTest("a long run has the situations that matter in a replicated log", async 
     expect(names).toMatch(name);
   }
   expect(
-    trials.flatMap(listWaits).some(({ count = 1 }) => count >= 100),
+    trials.some(({ lines }) => lines?.join().includes("until snapshot")),
     "a node misses many writes",
   ).toBe(true);
 });

@@ -1,11 +1,11 @@
 /** Which trials a test gets. */
 
 import { expect, test } from "vitest";
-import { createPlan } from "../../src/config/choose-plan.js";
 import { findStatedFailover } from "../../src/core/database.js";
 import type { ResolvedTest } from "../../src/core/resolved-test.js";
-import { dropRepeated, estimateDuration, listFaults } from "../../src/core/trial.js";
+import { estimateDuration, listFaults } from "../../src/core/trial.js";
 import { drawIntervals } from "../../src/maelstrom/schedule.js";
+import { arrangeTrials } from "../../src/plan/standard-plan.js";
 import {
   listKnownFaults,
   listProblems,
@@ -21,7 +21,10 @@ import { planStore } from "./plan-store.js";
 /** The trials of a run whose baseline has this leader, besides the measurement. */
 function unfold(resolved: ResolvedTest, leader: string | null = null, ms: number | null = 1000) {
   const failover = { ...(findStatedFailover(resolved.database) ?? toFailover(ms)), nodes: [] };
-  const { trials, untested } = createPlan(resolved).arrange!({ leader, failover });
+  const { test: spec, database } = resolved;
+  const nemesis = { ...spec.nemesis, faults: spec.nemesis.selectedFrom ?? spec.nemesis.faults };
+  const input = { test: { ...spec, nemesis }, database };
+  const { trials, untested } = arrangeTrials(input, { leader, failover });
   return { trials, untested: [...untested, ...(resolved.test.nemesis.omitted ?? [])] };
 }
 
@@ -65,8 +68,8 @@ test.each(["0.5s", "3s", "15s", "5m"])(
 );
 
 test("trials that did not begin are listed, and time that is left gets drawn faults", async () => {
-  const short = await unfoldPlan(planReference({ nemesis: "partition" }));
-  const skipped = short.untested.find(({ what }) => what === "long partition of leader")!;
+  const short = await unfoldPlan(planReference({ nemesis: "partition", timeLimit: "3s" }));
+  const skipped = short.untested.find(({ what }) => what === "one follower cannot receive")!;
   expect(skipped.isOptIn).toBe(true);
   expect(skipped.why).toMatchInlineSnapshot(`"no time; add --trials all"`);
 
@@ -96,8 +99,8 @@ test("without a leader, the whole plan hits every node, and says which faults th
       expect(names).toContain(`${node} ${what}`);
     }
   }
-  expect([names[0], names.at(-1)]).toEqual(["no fault", "restart after many writes"]);
-  expect(names.filter((name) => name === "all nodes killed")).toHaveLength(3);
+  expect(names[0]).toBe("no fault");
+  expect(names).toEqual(expect.arrayContaining(["all nodes down", "majority lost", "slow links"]));
   expect(listUntested(resolved)[0]).toMatchInlineSnapshot(
     `"power-failure: list them under \`survives\` in the definition"`,
   );
@@ -113,8 +116,8 @@ test("a store that keeps its data in memory never loses more than a minority", a
     expect(new Set(killed).size).toBeLessThan(2);
   }
   expect(
-    listUntested(resolved).find((line) => line.startsWith("all nodes killed")),
-  ).toMatchInlineSnapshot(`"all nodes killed: the definition lists it under \`withoutFaults\`"`);
+    listUntested(resolved).find((line) => line.startsWith("all nodes down")),
+  ).toMatchInlineSnapshot(`"all nodes down: the definition lists it under \`withoutFaults\`"`);
 });
 
 test("a single node gets only the trials that need no other", async () => {
@@ -130,11 +133,7 @@ test("users choose trials by name, and leave some out", () => {
   const choose = (trials: unknown) => listNames(planReference({ nodes: 3, trials })).toSorted();
   expect(choose("leader isolated")).toEqual(["leader isolated"]);
   expect(choose("paused")).toEqual(["leader paused", "one follower paused"]);
-  expect(choose(["all nodes", "not killed"])).toEqual([
-    "all nodes down",
-    "all nodes stopped",
-    "power failure of all nodes",
-  ]);
+  expect(choose(["all nodes", "not down"])).toEqual(["power failure of all nodes"]);
   expect(choose("not all nodes")).toEqual(
     choose("all").filter((name) => !name.includes("all nodes")),
   );
@@ -168,13 +167,13 @@ test("a kind with settings is drawn from them", () => {
 });
 
 test("a leader that only the baseline finds gets the trials of a leader, and without one every node gets them", async () => {
-  const resolved = await planStore({}, { trials: "long partition" });
+  const resolved = await planStore({}, { trials: "isolated" });
   expect(listNames(resolved, "n2").toSorted()).toEqual([
-    "long partition of leader",
-    "long partition of one follower",
+    "leader isolated",
+    "one follower isolated",
   ]);
   expect(listNames(resolved).toSorted()).toEqual(
-    ["n1", "n2", "n3"].map((node) => `long partition of ${node}`),
+    ["n1", "n2", "n3"].map((node) => `${node} isolated`),
   );
   const byRole = await planStore({}, { trials: "leader paused" });
   expect([listNames(byRole, "n2"), listNames(byRole).toSorted()]).toEqual([
@@ -199,55 +198,4 @@ test("a store without elections gets no trial about them", async () => {
 
   expect(countWaits(unfold(resolved, "n1"))).toBeGreaterThan(0);
   expect([countWaits(unfold(resolved, "n1", null)), countWaits(unfold(resolved))]).toEqual([0, 0]);
-});
-
-test("a cluster that shares the plan runs what it is given, and rests in a long partition", async () => {
-  const resolved = await planStore({}, { trials: "long partition of n3" });
-  const given = [...unfold(resolved).trials];
-  const pickTrial = async () => given.shift() ?? null;
-  const { trials } = await unfoldPlan(resolved, {
-    failover: { state: "known", ms: 1000 },
-    pickTrial,
-  });
-
-  expect(trials.map(({ name }) => name)).toEqual(["long partition of n3"]);
-  expect(trials[0]!.actions[0]).toEqual({ kind: "load", load: { requests: "few" } });
-  expect(trials[0]!.actions.slice(4, 9)).toEqual([
-    { kind: "sleep", ms: 1000 },
-    { kind: "load", load: { requests: "none" } },
-    { kind: "sleep", ms: 8000 },
-    { kind: "load", load: { requests: "few" } },
-    { kind: "sleep", ms: 1000 },
-  ]);
-});
-
-test("a node misses as many writes as its database needs for a snapshot, and the trial has time for them", async () => {
-  const resolved = await planStore({ writesUntilSnapshot: 20_000 });
-  const catchingUp = unfold(resolved).trials.filter(({ name }) =>
-    /many writes|catches up/.test(name),
-  );
-  const waits = catchingUp.flatMap(listWaits).filter(({ count, limitMs }) => count && limitMs);
-  expect(new Set(waits.map(({ count }) => count))).toEqual(new Set([20_000]));
-  expect(Math.min(...waits.map(({ limitMs }) => limitMs!))).toBeGreaterThan(100_000);
-});
-
-test("a suite leaves the short outages to walks, unless it has no elections or they are asked for", async () => {
-  const hasShortOutage = async (trials: string, failoverMs: number | null = 1000) =>
-    dropRepeated(unfold(await planStore({}, { trials }), "n1", failoverMs).trials).some(
-      ({ name }) => name === "leader isolated",
-    );
-
-  expect(await hasShortOutage("all")).toBe(false);
-  expect(await hasShortOutage("all", null)).toBe(true);
-  expect(await hasShortOutage("not walk")).toBe(true);
-  expect(await hasShortOutage("walk, leader isolated")).toBe(true);
-});
-
-test("a long partition has its whole time after the cut, however long that takes", async () => {
-  const { trials } = unfold(await planStore({}, { trials: "long partition of n3" }));
-
-  expect(trials[0]!.actions.slice(2, 4)).toEqual([
-    { kind: "inject", fault: expect.anything(), id: expect.any(String) },
-    { kind: "sleep", ms: 10_000 },
-  ]);
 });

@@ -3,22 +3,29 @@
 import { expect, test } from "vitest";
 import { createPlan } from "../../src/config/choose-plan.js";
 import type { ResolvedTest } from "../../src/core/resolved-test.js";
-import { type Action, listFaults, type Trial, UNCOUNTED_MESSAGES } from "../../src/core/trial.js";
-import { requireValue } from "../../src/core/usage-error.js";
+import {
+  type Action,
+  isPlainWalk,
+  listFaults,
+  type Trial,
+  UNCOUNTED_MESSAGES,
+} from "../../src/core/trial.js";
 import { findReached } from "../../src/diagnosis/outline.js";
 import { runResolvedTest } from "../../src/harness/run-test.js";
-import { buildWalk } from "../../src/plan/walk.js";
-import { parseWalk } from "../../src/plan/walk-text.js";
-import { planReference } from "../config/plan-test.js";
+import { createCast } from "../../src/plan/cast.js";
+import { drawWalk, listMixes, type MixName } from "../../src/plan/mixes.js";
+import { planReference, unfoldPlan } from "../config/plan-test.js";
 import { longTest } from "../support/long-tests.js";
 import { planStore } from "./plan-store.js";
 
-const arrange = (resolved: ResolvedTest, failoverMs = 1000) =>
-  createPlan(resolved).arrange!({ leader: "n1", failover: { state: "known", ms: failoverMs } });
-
-function drawWalks(resolved: ResolvedTest, failoverMs?: number): readonly Trial[] {
-  const { drawWalk } = arrange(resolved, failoverMs);
-  return Array.from({ length: 20 }, (_, number) => drawWalk(number));
+/** Twenty walks of each mix that the test allows, or of one. */
+function drawWalks(resolved: ResolvedTest, only?: MixName, failoverMs = 1000): readonly Trial[] {
+  const cast = createCast(resolved, { leader: null, failover: { state: "known", ms: failoverMs } });
+  return listMixes(resolved)
+    .filter(({ name }) => name === (only ?? name))
+    .flatMap(({ name: mix }) =>
+      Array.from({ length: 20 }, (_, number) => drawWalk(resolved, cast, { mix, number })),
+    );
 }
 
 const listActions = (walks: readonly Trial[]) => walks.flatMap(({ actions }) => actions);
@@ -26,15 +33,15 @@ const listKinds = (walks: readonly Trial[]): string =>
   [...new Set(listFaults(walks).map(({ fault }) => fault.f))].sort().join();
 
 test("the seed and the number decide a walk, which is plain data", async () => {
-  const draw = async (seed: number) => drawWalks(await planStore({}, undefined, seed));
+  const draw = async (seed: number) => drawWalks(await planStore({}, undefined, seed), "usual");
   const walks = await draw(1);
 
   expect(JSON.parse(JSON.stringify(walks))).toEqual(await draw(1));
   expect(new Set([...walks, ...(await draw(2))].map((one) => JSON.stringify(one))).size).toBe(40);
 });
 
-test("a walk has no load, no roles, no aim and no recovery", async () => {
-  for (const { actions, hasRoles, aims } of drawWalks(await planStore({}))) {
+test("a usual walk has no load, no roles, no aim and no recovery", async () => {
+  for (const { actions, hasRoles, aims } of drawWalks(await planStore({}), "usual")) {
     expect([hasRoles, aims]).toEqual([undefined, undefined]);
     expect(actions.filter((one) => one.kind === "load")).toEqual([
       { kind: "load", load: { requests: "none" } },
@@ -44,10 +51,12 @@ test("a walk has no load, no roles, no aim and no recovery", async () => {
 });
 
 test.each(["pause", "kill", "partition,pause", "delay,kill,partition,pause"])(
-  "with the faults %s, walks have no other kind, and the first four have each",
+  "with the faults %s, walks have no other kind, and the four of a run have each",
   async (nemesis) => {
-    const walks = drawWalks(await planStore({}, { nemesis, trials: "all" }));
-    expect([listKinds(walks), listKinds(walks.slice(0, 4))]).toEqual([nemesis, nemesis]);
+    const resolved = await planStore({}, { nemesis, trials: "all" });
+    const walks = drawWalks(resolved);
+    const ofRun = createPlan(resolved).known.filter(({ isWalk }) => isWalk);
+    expect([listKinds(walks), listKinds(ofRun)]).toEqual([nemesis, nemesis]);
     expect(listActions(walks).some((one) => one.kind === "pass")).toBe(
       nemesis.includes("partition"),
     );
@@ -58,33 +67,67 @@ test.each([
   ["pause", "delay,kill,partition"],
   ["kill-all", "delay,partition,pause"],
 ])("if the definition excludes %s, walks have only %s", async (excluded, kinds) => {
-  expect(listKinds(drawWalks(await planStore({ withoutFaults: [excluded] })))).toBe(kinds);
+  expect(listKinds(drawWalks(await planStore({ withoutFaults: [excluded, "disk"] })))).toBe(kinds);
 });
 
-test("most further walks are quick ones, which stop no process", async () => {
-  const further = drawWalks(await planStore({})).slice(4);
-  const stopping = further.filter((walk) => /kill|pause/.test(listKinds([walk])));
-
-  expect(stopping.length).toBeGreaterThan(0);
-  expect(stopping.length).toBeLessThanOrEqual(further.length / 3);
+test("quick walks stop no process", async () => {
+  expect(listKinds(drawWalks(await planStore({}), "quick"))).toBe("delay,partition");
 });
 
 test.each([
   [50, true],
   [1000, false],
 ])("with a snapshot after %d writes, some steps have enough for one: %s", async (writes, has) => {
-  const walks = drawWalks(await planStore({ writesUntilSnapshot: writes }));
+  const walks = drawWalks(await planStore({ writesUntilSnapshot: writes }), "usual");
   expect(walks.some(({ lines }) => lines!.join().includes("until many writes"))).toBe(has);
 });
 
+test("a node misses as many writes as its database needs for a snapshot, and has time for them", async () => {
+  const actions = listActions(drawWalks(await planStore({ writesUntilSnapshot: 20_000 }), "bulk"));
+  const many = actions.filter((one) => one.kind === "repeat" && one.request === "write-new");
+
+  expect(many).toHaveLength(20);
+  for (const action of many) {
+    expect(action).toMatchObject({
+      count: 20_000,
+      withinMs: expect.toSatisfy((ms) => ms > 100_000),
+    });
+  }
+});
+
+test("only walks about data send unusual keys and values", async () => {
+  const resolved = await planStore({});
+  const others = listMixes(resolved).filter(({ name }) => name !== "data");
+
+  expect(drawWalks(resolved, "data").filter(isPlainWalk)).toEqual([]);
+  expect(others.flatMap(({ name }) => drawWalks(resolved, name)).every(isPlainWalk)).toBe(true);
+});
+
+test.each([
+  [3, false],
+  [4, true],
+  [5, true],
+])("of %d nodes, two are sometimes cut off from two others: %s", async (nodes, isExpected) => {
+  const walks = drawWalks(await planStore({}, { nodes, trials: "all" }), "usual");
+  const hasPairs = listFaults(walks).some(({ fault }) => {
+    const lists =
+      fault.f === "partition" ? Object.values(fault.grudge).filter(({ length }) => length) : [];
+    return lists.length === 4 && lists.every(({ length }) => length === 2);
+  });
+  expect(hasPairs).toBe(isExpected);
+});
+
 test("of five nodes, a step takes one or two away", async () => {
-  const walks = drawWalks(await planStore({}, { nodes: 5, nemesis: "pause", trials: "all" }));
+  const walks = drawWalks(
+    await planStore({}, { nodes: 5, nemesis: "pause", trials: "all" }),
+    "usual",
+  );
   const sizes = listFaults(walks).map(({ fault }) => ("who" in fault ? fault.who.length : 0));
   expect(new Set(sizes)).toEqual(new Set([1, 2]));
 });
 
 test("a step has time for a slow failover", async () => {
-  const actions = listActions(drawWalks(await planStore({}), 15_000));
+  const actions = listActions(drawWalks(await planStore({}), undefined, 15_000));
   const limits = actions.flatMap((one) =>
     one.kind === "repeat" || one.kind === "pass" ? one.limitMs : [],
   );
@@ -94,18 +137,10 @@ test("a step has time for a slow failover", async () => {
 test("where kvtest does not carry the traffic, walks count no messages, and the result says so", async () => {
   const direct = await planStore({}, { network: "direct", trials: "all" });
 
-  expect(listKinds(drawWalks(direct))).toBe("kill,pause");
+  expect(listKinds(drawWalks(direct, "usual"))).toBe("kill,pause");
   expect(listActions(drawWalks(direct)).filter((one) => one.kind === "pass")).toEqual([]);
-  expect(arrange(direct).untested).toContainEqual(UNCOUNTED_MESSAGES);
-  expect(arrange(await planStore({})).untested).not.toContainEqual(UNCOUNTED_MESSAGES);
-});
-
-test.each([3, 5])("the lines of a walk on %d nodes give the same walk again", async (nodes) => {
-  const resolved = await planStore({}, { nodes, trials: "all" });
-  for (const walk of drawWalks(resolved)) {
-    const read = requireValue(parseWalk(walk.lines!, resolved.test.nodes), "invalid walk:");
-    expect(buildWalk(resolved, read)).toEqual(walk);
-  }
+  expect((await unfoldPlan(direct)).untested).toContainEqual(UNCOUNTED_MESSAGES);
+  expect((await unfoldPlan(await planStore({}))).untested).not.toContainEqual(UNCOUNTED_MESSAGES);
 });
 
 const planWalk = (steps: string) =>
@@ -128,9 +163,9 @@ test.each([
   expect(() => planWalk(steps)).toThrow(problem);
 });
 
-const simulate = (options: object) =>
+const simulate = (options: object, seed = 1) =>
   runResolvedTest(
-    planReference({ simulate: true, nodes: 3, rate: 20, trials: "walk", ...options }, 1),
+    planReference({ simulate: true, nodes: 3, rate: 20, trials: "walk", ...options }, seed),
     {
       out: null,
     },
@@ -143,7 +178,7 @@ longTest.each([
   ["eventual consistency", { mode: "quorum", readQuorum: 1, writeQuorum: 1, expect: "converges" }],
   ["transactions", { mode: "leader", workload: "list-append" }],
 ])("a correct store with %s passes its walks, which are counted", async (_, options) => {
-  const { verdict } = await simulate(options);
+  const { verdict } = await simulate(options, 2);
   expect(verdict.status, verdict.because).toBe("valid");
 
   const { outages, restarts, holds } = findReached([verdict])!.totals!;

@@ -116,7 +116,7 @@ describe("a simulated run", () => {
       expect: "serializable",
       nemesis: "kill",
       trials: "random",
-      seed: "3",
+      seed: "1",
     };
     const serializable = await simulateFlags(flags);
     const snapshot = await simulateFlags({ ...flags, set: { isolation: "snapshot-isolation" } });

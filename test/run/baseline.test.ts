@@ -95,7 +95,19 @@ longTest(
   },
 );
 
-test.each(["n2 down, n3 isolated", "no fault", "misses many writes", "long partition of n1"])(
+test("a step does not end on a write that was redirected to the node that is away", async () => {
+  const faults = "walk with waits of 1000ms; n1 cut off, until write at n2 n3";
+  const measureOutage = async (redirectedTo: string): Promise<number> => {
+    const serve: Serve = async (_op, _node, send) => ({ ...(await send()), redirectedTo });
+    const { history } = await runStore(serve, { trials: undefined, faults });
+    return (history.faults[1]!.time - history.faults[0]!.time) / 1e6;
+  };
+
+  expect(await measureOutage("n2")).toBeLessThan(200);
+  expect(await measureOutage("n1")).toBeGreaterThan(900);
+});
+
+test.each(["n2 down, n3 isolated", "no fault"])(
   "a store whose queue is longer than the timeout of its clients gets less load, and passes the trials %s",
   async (trials) => {
     let freeMs = 0;

@@ -17,22 +17,20 @@ import {
 } from "./broken-stores.js";
 
 describe.concurrent("with the suite of kvtest init", () => {
-  // The whole suite on one cluster takes ten minutes on a busy machine. The limit only catches a
-  // hang.
+  // The mixes take turns on one cluster, for minutes on a busy machine. The limit only catches a hang.
   test("the store without a defect passes", { timeout: 1_200_000 }, async () => {
     const { exitCode, output } = await runInProject(await createProject(), [
       "ci",
       "--quiet",
-      "--verbose",
+      "--for",
+      "0",
       "--jobs",
       "1",
       "--seed",
       "1",
     ]);
     expect(exitCode, output).toBe(0);
-    expect(output).toMatch(
-      /Trials: .*no fault, .*all nodes killed \(2 times\).*walk.* Read back: .* Not tested: /,
-    );
+    expect(output).toMatch(/\d+ outages, \d+ restarts.* not tested /);
   });
 
   test.each(Object.entries(DEFECTS))("a store that %s does not pass", async (defect, [, says]) => {
@@ -71,7 +69,7 @@ describe.concurrent("without a dump, and although later writes use the same slot
   });
 
   test("replicas that diverge in a partition fail in its row, although a later restart repairs them", async () => {
-    const trials = "run: { trials: [n3 isolated, restart after many writes] }, expect: [converges]";
+    const trials = "run: { trials: [n3 isolated, all nodes down] }, expect: [converges]";
     const { exitCode, output, verdict } = await runTest(trials, {
       DEFECT: "repairs-only-at-restart",
     });
@@ -92,8 +90,8 @@ describe.concurrent("without a dump, and although later writes use the same slot
   test("a node that no write reaches has diverged", async () => {
     const env = { DEFECT: "never-joins" };
     const [open, limited] = await Promise.all([
-      runTest("run: { time-limit: 2s, recovery-timeout: 30s }, expect: [converges]", env),
-      runTest("run: { time-limit: 2s, recovery-timeout: 30s }, expect: [converges within 2s]", env),
+      runTest("run: { nemesis: none, time-limit: 2s, recovery-timeout: 30s }, expect: [converges]", env),
+      runTest("run: { nemesis: none, time-limit: 2s, recovery-timeout: 30s }, expect: [converges within 2s]", env),
     ]);
     expect([open.exitCode, limited.exitCode], open.output + limited.output).toEqual([1, 1]);
     expect(open.output).toContain("also missed new writes");
@@ -129,7 +127,7 @@ test.concurrent("a node may take the time to recover for a restart, even if its 
 describe.concurrent("if clients use only one node", () => {
   const run = (defect: string) =>
     runTest(
-      "run: { time-limit: 2s, recovery-timeout: 30s }",
+      "run: { nemesis: none, time-limit: 2s, recovery-timeout: 30s }",
       { DEFECT: defect },
       "clientNodes: [n1]",
     );
@@ -172,7 +170,7 @@ describe.concurrent("a node that stops itself when it has no quorum", () => {
 
 /** Runs one trial of a store with a fixed leader that its definition does not name. */
 async function runSuite(
-  trial: string,
+  run: { readonly trials: string } | { readonly faults: string },
   env: { readonly [name: string]: string },
   registers: string | null = "linearizable",
 ) {
@@ -196,8 +194,8 @@ async function runSuite(
     promises: { registers },
     run: { timeout: "2s" },
   };
-  writeFileSync(join(dir, "kvtest.config.yaml"), JSON.stringify({ database, run: { rate: 200 } }));
-  const result = await runInProject(dir, ["ci", "--quiet", "--seed", "1", "--only", trial], env);
+  writeFileSync(join(dir, "kvtest.config.yaml"), JSON.stringify({ database, run: { rate: 200, ...run } }));
+  const result = await runInProject(dir, ["ci", "--quiet", "--for", "0", "--seed", "1"], env);
   const again = await runInProject(dir, ["check", "runs/latest"]);
   expect(again.exitCode, again.output).toBe(result.exitCode);
   return result;
@@ -205,19 +203,28 @@ async function runSuite(
 
 describe.concurrent("a defect that needs a certain situation", () => {
   test.each([
-    ["shutdown-clears-log", "all nodes stopped"],
-    ["local-read-after-5s", "long partition of n3"],
-  ])("%s is found by the trial %s, which the correct store passes", async (defect, trial) => {
+    ["snapshot-misses-last", "bulk"],
+    ["local-read-after-5s", "long"],
+  ])("%s is found by the mix %s, which the correct store passes", async (defect, trials) => {
     const [broken, correct] = await Promise.all([
-      runSuite(trial, { BUGS: defect }),
-      runSuite(trial, {}),
+      runSuite({ trials }, { BUGS: defect }),
+      runSuite({ trials }, {}),
+    ]);
+    expect([broken.exitCode, correct.exitCode], broken.output + correct.output).toEqual([1, 0]);
+  });
+
+  test("a graceful restart runs the code of a shutdown, and finds the log that it clears", async () => {
+    const faults = "walk with waits of 2000ms; n1 up, graceful restart n1 n2 n3, until write at n2 n3";
+    const [broken, correct] = await Promise.all([
+      runSuite({ faults }, { BUGS: "shutdown-clears-log" }),
+      runSuite({ faults }, {}),
     ]);
     expect([broken.exitCode, correct.exitCode], broken.output + correct.output).toEqual([1, 0]);
   });
 
   test("a store with Lamport clocks is not accused of losing the writes that its clocks order first", async () => {
     const { exitCode, output } = await runSuite(
-      "n1 isolated",
+      { trials: "n1 isolated" },
       { MODE: "eventual", CLOCK: "logical" },
       null,
     );

@@ -5,9 +5,9 @@ import { dirname, join } from "node:path";
 import { execa } from "execa";
 import { freshDir, kvtest, program, repoRoot } from "../cli/kvtest.js";
 
-const [CALM, PARTITIONS, KILLS, POWER] = ["no fault", "n3 isolated", "n2 down", "all nodes killed"];
+const [CALM, PARTITIONS, KILLS, POWER] = ["no fault", "n3 isolated", "n2 down", "busy"];
 
-/** Defect -> the trial that must not pass, and what kvtest says about it. */
+/** Defect -> the trial or the mix that must not pass, and what kvtest says about it. */
 export const DEFECTS: { readonly [defect: string]: readonly [trial: string, says: RegExp] } = {
   "all-panic": [CALM, /exited by itself \(exit code 2\).*panic: index out of range/],
   "one-panics": [CALM, /n2 exited by itself/],
@@ -29,7 +29,7 @@ export const DEFECTS: { readonly [defect: string]: readonly [trial: string, says
   "expires-keys": [CALM, /not linearizable/],
   "evicts-keys": [CALM, /not linearizable/],
   "never-joins": [CALM, /not linearizable/],
-  "drops-one-write-in-100": ["restart after many writes", /not linearizable/],
+  "drops-one-write-in-100": ["bulk", /not linearizable/],
   "never-catches-up": [PARTITIONS, /still disagree/],
   "splits-its-brain": [PARTITIONS, /not linearizable/],
   "panics-without-quorum": [PARTITIONS, /exited by itself/],
@@ -96,6 +96,8 @@ export async function testDefect(defect: string, seed: number): ReturnType<typeo
   const args = [
     "ci",
     "--quiet",
+    "--for",
+    "0",
     "--jobs",
     "1",
     "--seed",

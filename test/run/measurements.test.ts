@@ -1,6 +1,6 @@
 /** Simulated runs whose figures are known in advance. */
 
-import { readFileSync, rmSync } from "node:fs";
+import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 import { findDetails } from "../../checker/checks.js";
@@ -147,11 +147,13 @@ longTest("a walk has no load, so it says nothing about availability", async () =
 });
 
 test("a time in which the clients send nothing is no outage", async () => {
-  const { write, read } = await simulate(
-    "--nodes 3 --rate 100 --mode raft",
-    "--trials",
-    "after a quiet time",
-  );
+  const actions = [{}, { requests: "none" }, {}].flatMap((load) => [
+    { kind: "load", load },
+    { kind: "sleep", ms: "requests" in load ? 5500 : 2000 },
+  ]);
+  const file = join(dir, "quiet.json");
+  writeFileSync(file, JSON.stringify({ trials: [{ name: "quiet", actions }] }));
+  const { write, read } = await simulate("--nodes 3 --rate 100 --mode raft", "--faults", file);
   const lines = readFileSync(join(dir, "runs/latest/history.jsonl"), "utf8").split("\n");
   const sentNs = lines.flatMap((line) =>
     line.includes('"invoke"') ? (JSON.parse(line) as { time: number }).time : [],

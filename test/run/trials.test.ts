@@ -269,7 +269,7 @@ longTest(
   "the keys of a trial are read back before the next one, with a sample of the older keys, and all keys at the end",
   async () => {
     const { history } = await runResolvedTest(
-      planReference({ ...SMALL, trials: "isolated, all nodes killed" }, 2),
+      planReference({ ...SMALL, trials: "isolated, all nodes down" }, 2),
       {
         out: null,
       },
@@ -368,16 +368,6 @@ longTest("the reference store passes the whole plan", async () => {
     },
   );
   expect(`${verdict.status}: ${verdict.because}`).toMatch(
-    /^valid: .*restart after many writes.*each of [23],\d{3} keys/,
+    /^valid: (?=.*all nodes down)(?=.*majority lost)(?=.*walk \(4 times\))/,
   );
-});
-
-test("the quiet time lasts until the leader is cut off and the follower is back", async () => {
-  const options = { ...SMALL, mode: "raft", trials: "after a quiet time" };
-  const { history } = await runResolvedTest(planReference(options), { out: null });
-
-  const quiet = history.run!.find(({ f }) => f === "quiet")!;
-  const resumed = history.faults.findLast(({ f }) => f === "pause")!;
-  const next = history.operations.find(({ invoked }) => invoked > quiet.index)!;
-  expect(next.invoked).toBeGreaterThan(resumed.index);
 });

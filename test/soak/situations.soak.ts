@@ -53,12 +53,12 @@ const SEEDS = 6;
 
 test.each([
   ["no-op-unconfirmed", "walk"],
-  ["slots-leak", "no quorum for impatient clients"],
-  ["empty-log-has-no-term", "lost after a quiet time"],
-  ["read-joins-old-round", "all links slow"],
+  ["slots-leak", "busy"],
+  ["empty-log-has-no-term", "long"],
+  ["read-joins-old-round", "busy"],
   ["read-before-noop", "walk"],
-  ["retry-at-new-leader", "late replies"],
-])("%s is found by the trial %s", async (bug, trial) => {
+  ["retry-at-new-leader", "busy"],
+])("%s is found by %s", async (bug, trial) => {
   const codes: (number | undefined)[] = [];
   while (codes.length < SEEDS && !codes.includes(1)) {
     codes.push((await runSuite({ bug, seed: codes.length + 1 }, "--only", trial)).exitCode);

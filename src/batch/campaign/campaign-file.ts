@@ -6,7 +6,7 @@ import { readdirSync, statSync } from "node:fs";
 import { join } from "node:path";
 import * as z from "zod";
 import { checkerName } from "../../diagnosis/result-schemas.js";
-import { openResults, readResults } from "../results-file.js";
+import { openResults, readResults } from "../../search/results-file.js";
 import { programStateSchema } from "./program-state.js";
 import { exercised, violation } from "./run-outcome.js";
 

@@ -15,10 +15,10 @@ import { hideInCommand, hideInOptions } from "../../core/secrets.js";
 import type { SuiteTestReference } from "../../core/test-spec.js";
 import { DATA_CHECKERS } from "../../diagnosis/outline.js";
 import { formatLikeCommand } from "../../harness/run-test.js";
+import { followMachine } from "../../search/machine.js";
+import { Scheduler } from "../../search/scheduler.js";
 import type { EndedRun } from "../evaluations.js";
-import { followMachine } from "../machine.js";
 import { type Runner, type RunRequest, withRunner } from "../runner.js";
-import { Scheduler } from "../scheduler.js";
 import { createRerunLoop, type Rerun, removeFolders } from "../shrink/repeat-test.js";
 import { makeReruns } from "../shrink/reruns.js";
 import {
@@ -297,13 +297,13 @@ class PartRun {
   /** Returns whether the part has done what it was asked to do. */
   async run(): Promise<boolean> {
     const { signal, budget, jobs, out, onWarning } = this.#options;
-    const listLateness = () =>
+    const listLags = () =>
       this.#running.size === this.#scheduler.places ? [...this.#running.values()] : null;
     // Drawn tests differ much in their load, so clusters are added one by one.
     const wantsMore = (): boolean => ![...this.#running.values()].includes(null);
     const stopFollowing =
       jobs === null
-        ? followMachine(this.#scheduler, { dir: out, listLateness, wantsMore, onWarning })
+        ? followMachine(this.#scheduler, { dir: out, listLags, wantsMore, onWarning })
         : null;
     await this.#scheduler
       .run(

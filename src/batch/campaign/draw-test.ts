@@ -37,7 +37,7 @@ import type { Choices } from "../../core/database.js";
 import type { ResolvedTest, TestSource } from "../../core/resolved-test.js";
 import type { ParseResult, TestSpec } from "../../core/test-spec.js";
 import { type GivenOptions, readMeta } from "../../option.js";
-import { PLANNED_KINDS } from "../../plan/scripts.js";
+import { PLANNED_KINDS } from "../../plan/named-trials.js";
 import { RANDOM_TRIALS } from "../../plan/standard-plan.js";
 import { REFERENCE } from "../../reference/reference.js";
 import { WORKLOADS } from "../../workload/presets.js";

@@ -1,7 +1,7 @@
 /** Decides what the verdicts of runs mean for their test, and for the suite. Pure. */
 
 import type { RunVerdict } from "../../../checker/judge.js";
-import { toValidity, type Validity, worstValidity } from "../../../checker/verdict.js";
+import { toValidity, type Validity } from "../../../checker/verdict.js";
 import type { SuiteTest } from "../../config/suite.js";
 import type { Outline } from "../../diagnosis/outline.js";
 
@@ -11,7 +11,7 @@ export type TestOutcome = "pass" | "fail" | "unknown";
 export interface Attempt {
   /** The run directory with the worst verdict; null when the run failed. */
   readonly dir: string | null;
-  /** The run directories of the other clusters that have run some of the trials. */
+  /** The run directories that the other clusters of a search have kept. */
   readonly otherDirs: readonly string[];
   readonly seed: number;
   /** The command that repeats this attempt. */
@@ -31,14 +31,6 @@ export interface Attempt {
   /** Absent when the run failed. */
   readonly outline?: Outline;
   readonly tookMs: number;
-}
-
-/** Of the runs that have shared the trials of a test, those with the worst verdict decide it. */
-export function selectDeciding<Run extends { readonly verdict: Pick<RunVerdict, "status"> }>(
-  runs: readonly Run[],
-): readonly Run[] {
-  const status = worstValidity(runs.map(({ verdict }) => verdict));
-  return runs.filter(({ verdict }) => verdict.status === status);
 }
 
 /** Compares the verdict with the expected one. */

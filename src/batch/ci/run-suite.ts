@@ -1,10 +1,10 @@
 /** Runs a suite and writes its page. */
 
 import { join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
 import { formatSuiteCommand, type SuiteTest } from "../../config/suite.js";
 import { completeObserver } from "../../core/observer.js";
 import { createDirectory, formatRunId } from "../../directory/create-run.js";
-import { CLUSTERS_DIR } from "../../directory/files.js";
 import { requireResourcesOfAll } from "../../harness/requirements.js";
 import { judgeSuite } from "./policy.js";
 import {
@@ -14,7 +14,7 @@ import {
   type SelectedTest,
   type TestResult,
 } from "./run-tests.js";
-import { listWantedTrials, type SelectedSuite } from "./select-tests.js";
+import { listTrials, type SelectedSuite } from "./select-tests.js";
 import { writeSuitePage } from "./suite-page.js";
 
 /** What a suite has come to, were it to end now. */
@@ -56,7 +56,7 @@ export async function runSelectedSuite(selected: SelectedSuite, controls: SuiteC
   // The runs end in their order, so those after the last result are unfinished.
   const listUnfinished = (): readonly SelectedTest[] => runs.slice(ended.length);
   // The trials that have not ended, by the place of their test in `runs`.
-  const remaining = runs.map(listWantedTrials);
+  const remaining = runs.map(({ test }) => listTrials(test));
   const describeState = (): SuiteState => ({
     results: [
       ...ended,
@@ -89,12 +89,13 @@ export async function runSelectedSuite(selected: SelectedSuite, controls: SuiteC
     jobs,
     forMs,
     command,
-    clustersDir: join(dir, CLUSTERS_DIR),
+    dir,
     onProgress(progress) {
       controls.onProgress?.(progress);
       // A trial that was cut short has ended too, but has not tested what it should.
       if (signal.aborted) return;
-      remaining[ended.length] = progress.remaining;
+      if (isDeepStrictEqual(remaining[ended.length], progress.missing)) return;
+      remaining[ended.length] = progress.missing;
       controls.onChange?.(describeState());
     },
     observer: {

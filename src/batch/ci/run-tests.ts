@@ -1,35 +1,28 @@
 /** Runs the tests of a suite one after another and decides their outcomes. */
 
 import { mkdirSync } from "node:fs";
-import { dirname, join, relative, resolve } from "node:path";
-import { formatCount } from "../../../checker/base/text.js";
-import { findDetails } from "../../../checker/checks.js";
-import { ifKnown, readRunRecord } from "../../../checker/run/run-record.js";
-import { describeMissed, listMissed } from "../../../checker/run/situations.js";
-import { judgeWithoutLimits } from "../../check/limits.js";
-import { createPlan, listFaultNames } from "../../config/choose-plan.js";
-import { readRecordedTest } from "../../config/recorded.js";
+import { join, relative, resolve } from "node:path";
+import { ifKnown, type Remark, readRunRecord } from "../../../checker/run/run-record.js";
+import { worstValidity } from "../../../checker/verdict.js";
+import { listSubjects } from "../../config/further-tests.js";
+import { readRecordedTest, restoreRecorded } from "../../config/recorded.js";
 import { withSeed } from "../../config/resolve-test.js";
 import type { SuiteTest } from "../../config/suite.js";
 import { completeObserver, type RunObserver } from "../../core/observer.js";
 import type { ResolvedTest } from "../../core/resolved-test.js";
 import { hideInCommand } from "../../core/secrets.js";
-import { chooseCommand } from "../../core/test-spec.js";
+import { UNCOUNTED_MESSAGES } from "../../core/trial.js";
 import { requireValue, UsageError } from "../../core/usage-error.js";
-import { formatFindings, formatTrialTable } from "../../diagnosis/diagnosis-text.js";
-import {
-  describeLoad,
-  describeLogged,
-  findReached,
-  outlineVerdict,
-} from "../../diagnosis/outline.js";
-import { joinScorecards, scoreVerdict } from "../../diagnosis/scorecard.js";
-import { joinTables, type TrialTable } from "../../diagnosis/trial-table.js";
-import type { IllustratedViolation } from "../../diagnosis/violations.js";
 import { updateLatestLink } from "../../directory/create-run.js";
+import { CLUSTERS_DIR } from "../../directory/files.js";
 import type { RunControls } from "../../harness/run-controls.js";
 import { describeRunError } from "../../harness/worker.js";
 import type { FinishedRun } from "../../run/result.js";
+import { judgeSearch, type SearchVerdict } from "../../search/evidence.js";
+import { listClusterRecords, RESULTS_FILE } from "../../search/records.js";
+import { openResults } from "../../search/results-file.js";
+import { joinShares, runSearch, type SearchOptions } from "../../search/search.js";
+import { joinRuns, summarizeRun } from "../../search/summary.js";
 import { readRun } from "../evaluations.js";
 import { limitJobs, type Runner, withRunner } from "../runner.js";
 import { repeatViolation } from "../shrink/repeat-violation.js";
@@ -39,11 +32,9 @@ import {
   type Attempt,
   countsIfInterrupted,
   decideOutcome,
-  selectDeciding,
   shouldRetry,
   type TestOutcome,
 } from "./policy.js";
-import { type Sharing, shareTrials } from "./share-trials.js";
 
 export interface TestResult {
   readonly name: string;
@@ -67,7 +58,7 @@ interface SuiteObserver {
   shrunk?(shrunk: NonNullable<Attempt["shrunk"]>): void;
 }
 
-export interface SelectedTest extends Pick<Sharing, "isWanted"> {
+export interface SelectedTest {
   /** The index of the test in the suite. */
   readonly index: number;
   readonly test: SuiteTest;
@@ -75,7 +66,7 @@ export interface SelectedTest extends Pick<Sharing, "isWanted"> {
   readonly seed: number;
 }
 
-export interface RunTestsOptions extends Pick<Sharing, "jobs" | "forMs" | "onProgress"> {
+export interface RunTestsOptions extends Pick<SearchOptions, "jobs" | "forMs" | "onProgress"> {
   /** Tests that have not begun may be taken out of this list meanwhile. */
   readonly tests: readonly SelectedTest[];
   /** The suite file as the user named it. */
@@ -83,8 +74,8 @@ export interface RunTestsOptions extends Pick<Sharing, "jobs" | "forMs" | "onPro
   /** Whether a run ends at its first violation, and the suite at its first failed test. */
   readonly failFast: boolean;
   readonly out: string;
-  /** The folder in `out` for the clusters that share the trials of a test. */
-  readonly clustersDir: string;
+  /** The folder of the suite in `out`, for the records and the clusters of its searches. */
+  readonly dir: string;
   readonly signal: AbortSignal;
   readonly observer: SuiteObserver;
   readonly runObserver: Partial<RunObserver>;
@@ -134,28 +125,12 @@ export const runTests = (options: RunTestsOptions): Promise<readonly TestResult[
 async function runInTurn(runner: Runner, options: RunTestsOptions): Promise<readonly TestResult[]> {
   const results: TestResult[] = [];
   const failoversMs = new Map<number, number>();
-  for (const { index, test, seed, isWanted } of options.tests) {
+  for (const { index, test, seed } of options.tests) {
     const attempts: Attempt[] = [];
-    let leftMs = 0;
-    const mayShrink =
-      test.expected === "valid" && !options.failFast && !test.resolved.test.database.isAttached;
-    const onFailedWalk = mayShrink ? (ms: number) => (leftMs = ms) : undefined;
     while (!options.signal.aborted) {
       options.observer.begin(test, index, attempts.length + 1);
-      const attempt = await runAttempt(
-        {
-          runner,
-          index,
-          test,
-          seed,
-          isWanted,
-          onFailedWalk,
-          failoversMs,
-          earlier: attempts.length,
-        },
-        options,
-      );
-      attempts.push(attempt);
+      const input = { runner, index, test, seed, failoversMs, earlier: attempts.length };
+      attempts.push(await runAttempt(input, options));
       if (!shouldRetry(test, attempts)) break;
     }
 
@@ -170,7 +145,11 @@ async function runInTurn(runner: Runner, options: RunTestsOptions): Promise<read
     options.observer.end(result);
     if (options.failFast && outcome === "fail") break;
 
-    const canShrink = leftMs > 0 && last.hasStory === true && !options.signal.aborted;
+    // A search that has failed early uses the rest of its time to shrink the walk.
+    const { nemesis, database } = test.resolved.test;
+    const leftMs = nemesis.search && expected === "valid" ? options.forMs - last.tookMs : 0;
+    const canShrink =
+      leftMs > 0 && last.hasStory && !database.isAttached && !options.signal.aborted;
     const shrunk = canShrink ? await shrinkWalk(test, { ...last, leftMs }, options) : null;
     if (shrunk !== null) {
       attempts.splice(-1, 1, { ...last, shrunk });
@@ -190,11 +169,11 @@ async function shrinkWalk(
   const overdue = new AbortController();
   const timer = setTimeout(() => overdue.abort(), leftMs);
   try {
-    const { written, test } = requireValue(readRecordedTest(dir!), "cannot read the run:");
+    const recorded = requireValue(readRecordedTest(dir!), "cannot read the run:");
     const { story, shortest } = await repeatViolation({
       dir: dir!,
-      resolved: { ...resolved, test: { ...resolved.test, seed: test.seed }, written },
-      out: join(dirname(options.clustersDir), "reruns"),
+      resolved: requireValue(restoreRecorded(resolved.loaded, recorded), "cannot repeat the run:"),
+      out: join(options.dir, "reruns"),
       command,
       failFast: false,
       jobs: options.jobs,
@@ -216,10 +195,7 @@ async function shrinkWalk(
   }
 }
 
-/** The width of the counterexamples in the details of an attempt. */
-const DETAIL_COLUMNS = 90;
-
-interface AttemptInput extends SelectedTest, Pick<Sharing, "onFailedWalk"> {
+interface AttemptInput extends SelectedTest {
   readonly runner: Runner;
   /** The number of previous attempts. */
   readonly earlier: number;
@@ -228,7 +204,7 @@ interface AttemptInput extends SelectedTest, Pick<Sharing, "onFailedWalk"> {
 }
 
 async function runAttempt(input: AttemptInput, options: RunTestsOptions): Promise<Attempt> {
-  const { runner, test, isWanted, earlier, onFailedWalk } = input;
+  const { runner, test, earlier } = input;
   const began = performance.now();
   // A retry uses another seed unless the suite sets one, since the same operations would likely be
   // inconclusive again.
@@ -238,53 +214,20 @@ async function runAttempt(input: AttemptInput, options: RunTestsOptions): Promis
 
   try {
     const resolved = withSeed(test.resolved, seed);
-    const {
-      file,
-      out,
-      signal,
-      failFast,
-      runObserver: observer,
-      jobs,
-      forMs,
-      clustersDir,
-    } = options;
-    let unfinished: readonly string[] = [];
-    const onProgress: Sharing["onProgress"] = (progress) => {
-      const { done, all } = progress;
-      unfinished =
-        done < all ? [`The test ended after ${done} of ${formatCount(all, "trial")}.`] : [];
-      options.onProgress(progress);
-    };
-
+    const { file, out, signal, failFast, runObserver: observer } = options;
     const common = { out, command, suite: { file, test: test.name }, signal, failFast, observer };
-    // What the nodes have logged counts even if the trials of their cluster are repeated later.
-    const logged = new Set<string>();
-    const run = async (variant: ResolvedTest, own?: RunControls): Promise<FinishedRun> => {
-      const result = await runner.run(variant, { ...common, ...own });
-      const sentence = describeLogged(result.verdict);
-      if (sentence) logged.add(sentence);
-      return result;
-    };
-    if (canShareTrials(resolved)) mkdirSync(clustersDir, { recursive: true });
-    const runs = canShareTrials(resolved)
-      ? await shareTrials((own) => run(resolved, { ...own, out: clustersDir }), {
-          ...common,
-          arrange: createPlan(resolved).arrange!,
-          forMs,
-          jobs: await limitJobs(resolved, jobs),
-          canRestart: resolved.test.database.isAttached !== true,
-          isWanted,
-          onProgress,
-          onFailedWalk,
-        })
-      : await runUndivided(resolved, run, input);
+    const run: RunCluster = (variant, own) => runner.run(variant, { ...common, ...own });
 
-    const joined = joinRuns(input, runs);
-    updateLatestLink(out, relative(out, joined.dir));
+    const { status, because, ...joined } = resolved.test.nemesis.search
+      ? await search({ ...test, resolved }, run, options)
+      : joinWorst(await runUndivided(resolved, run, input));
+    if (joined.dir !== null) updateLatestLink(out, relative(out, joined.dir));
+    // Only a violation is repeated by the run of one cluster.
+    const own = joined.verdict === "invalid" ? joined.command : command;
     return {
       ...joined,
-      details: [...joined.details, ...unfinished],
-      logged: [...logged],
+      ...decideOutcome(test, { status, because }),
+      command: own,
       seed,
       tookMs: took(),
     };
@@ -299,6 +242,70 @@ async function runAttempt(input: AttemptInput, options: RunTestsOptions): Promis
   }
 }
 
+type RunCluster = (test: ResolvedTest, controls?: RunControls) => Promise<FinishedRun>;
+
+/**
+ * Runs a search, and tells its clusters as one run.
+ * @throws Error if it is undecided because a cluster has failed
+ */
+async function search(test: SuiteTest, run: RunCluster, options: RunTestsOptions) {
+  const { resolved, expected } = test;
+  const { subjects, untested } = listSubjects(resolved);
+  // A known bug is one of the test itself, and one proof of it is enough.
+  const shares = joinShares(subjects.filter(({ prefix }) => expected === "valid" || prefix === ""));
+  const out = join(options.dir, CLUSTERS_DIR);
+  mkdirSync(out, { recursive: true });
+
+  const append = openResults(join(options.dir, RESULTS_FILE));
+  const records = await runSearch({
+    ...options,
+    shares,
+    out,
+    jobs: await limitJobs(resolved, options.jobs),
+    failFast: options.failFast || expected === "invalid",
+    observer: options.runObserver,
+    runCluster: (subject, controls) => run(subject, { ...controls, out }),
+    onRecord: (record) => append({ test: test.name, seed: resolved.test.seed, ...record }),
+  });
+
+  const verdict = judgeSearch(shares, records);
+  const clusters = listClusterRecords(records).toSorted((a, b) => a.cluster - b.cluster);
+  const counted = clusters.filter(
+    (one) => one.status !== "unknown" || verdict.deciding.includes(one),
+  );
+  const deciding = verdict.missing
+    ? counted
+    : counted.filter((one) => verdict.deciding.includes(one));
+  const because = [...new Set(deciding.map((one) => one.because))].join(" ");
+  if (!deciding.some(({ summary }) => summary))
+    throw new Error(verdict.missing?.because ?? because);
+
+  const joined = joinRuns(
+    counted.flatMap(({ summary }) => summary ?? []),
+    deciding.flatMap(({ summary }) => summary ?? []),
+  );
+  // What the nodes have logged counts even if the trials of their cluster do not.
+  const logged = [...new Set(clusters.flatMap(({ summary }) => summary?.logged ?? []))];
+  const missing = verdict.status === "valid" ? findUntestedPromise(resolved) : verdict.missing;
+  if (missing !== undefined) {
+    const { nextStep, because: reason } = missing;
+    const outline = { ...joined.outline, title: "neither passed nor failed", reason, nextStep };
+    const unknown = { status: "unknown", verdict: "unknown", because: reason } as const;
+    return { ...joined, ...unknown, logged, outline: { ...outline, untested: [] } };
+  }
+
+  const remarks = verdict.status === "valid" ? [...untested, ...verdict.untested] : [];
+  const uncounted: readonly Remark[] =
+    verdict.status === "valid" && needsRelay(resolved) ? [UNCOUNTED_MESSAGES] : [];
+  const own = [...remarks, ...uncounted].map(({ what, why }) => ({ what: [what], why }));
+  const outline = { ...joined.outline, untested: [...joined.outline.untested, ...own] };
+  return { ...joined, status: verdict.status, because, logged, outline };
+}
+
+/** Whether walks would cut between two messages, if the network could count them. */
+const needsRelay = ({ test, database }: ResolvedTest): boolean =>
+  test.nodes.length > 1 && !database.support.faults.countsMessages;
+
 /**
  * Runs a test on one cluster. A written walk passes only with steps that outlast the failover, which
  * is measured once for all runs of the test.
@@ -307,7 +314,7 @@ async function runAttempt(input: AttemptInput, options: RunTestsOptions): Promis
  */
 async function runUndivided(
   resolved: ResolvedTest,
-  run: (variant: ResolvedTest) => Promise<FinishedRun>,
+  run: RunCluster,
   { index, failoversMs }: AttemptInput,
 ): Promise<readonly FinishedRun[]> {
   const trials = resolved.written ?? [];
@@ -331,104 +338,23 @@ async function runUndivided(
   return [written === trials ? walked : await run({ ...resolved, written }), measured];
 }
 
-/** The worst verdict decides. A defect that several clusters have found is described once. */
-function joinRuns({ test, isWanted }: SelectedTest, runs: readonly FinishedRun[]) {
-  // A violation in a walk comes first, because it has a story and can be shrunk.
-  const hasStory = ({ violations }: FinishedRun): boolean => violations[0]?.story !== undefined;
-  const worst = selectDeciding(runs).toSorted((a, b) => Number(hasStory(b)) - Number(hasStory(a)));
-  const { dir, config, verdict } = worst[0]!;
-  const because = [...new Set(worst.map((run) => run.verdict.because))].join(" ");
-  const nameDefect = ({ symptom, violation }: IllustratedViolation): string =>
-    symptom ?? violation.pattern;
-  const violations = worst
-    .flatMap((run) => run.violations)
-    .filter((one, i, all) => all.findIndex((other) => nameDefect(other) === nameDefect(one)) === i);
-  const table = joinTables(runs.map((run) => run.table));
-  const outlines = worst.map((run) => outlineVerdict({ ...run, violations }));
-
-  // If a planned situation was never reached, a pass would claim more than was tested.
-  const reached = findReached(runs.map((run) => run.verdict));
-  const { resolved } = test;
-  const needsEffects =
-    canShareTrials(resolved) &&
-    verdict.expectedChecks.includes("tested") &&
-    !resolved.database.writeSchedule;
-  const unreached = describeMissed(listMissed(reached));
-  const idle = needsEffects ? describeIdleKinds(runs, { test, isWanted }) : "";
-  const missed =
-    verdict.status === "valid" ? unreached || idle || describeUntestedPromises(resolved) : "";
-  const status = missed === "" ? verdict.status : "unknown";
-
-  return {
-    dir,
-    command: chooseCommand(config, judgeWithoutLimits(verdict)),
-    hasStory: hasStory(worst[0]!),
-    otherDirs: runs.map((run) => run.dir).filter((other) => other !== dir),
-    verdict: missed === "" ? judgeWithoutLimits(verdict) : status,
-    ...decideOutcome(test, { status, because: missed || because }),
-    details: [
-      ...formatFindings(violations, DETAIL_COLUMNS, true),
-      ...formatTrialTable(status === "invalid" ? keepFailedTrials(table) : table),
-    ],
-    outline: {
-      ...outlines[0]!,
-      ...(missed !== "" && {
-        title: "neither passed nor failed",
-        reason: missed,
-        nextStep: unreached
-          ? ("a-situation-was-not-reached" as const)
-          : ("a-fault-had-no-effect" as const),
-      }),
-      reached,
-      scorecard: joinScorecards(runs.map((run) => scoreVerdict(run.verdict))),
-      untested: outlines.flatMap(({ untested }) => untested),
-      outcomes: describeLoad(runs.map((run) => run.verdict)),
-    },
-  };
+/** The runs with the worst verdict decide. */
+function joinWorst(runs: readonly FinishedRun[]) {
+  const status = worstValidity(runs.map(({ verdict }) => verdict));
+  const worst = runs.filter(({ verdict }) => verdict.status === status);
+  const because = [...new Set(worst.map(({ verdict }) => verdict.because))].join(" ");
+  return { ...joinRuns(runs.map(summarizeRun), worst.map(summarizeRun)), status, because };
 }
 
-/** Of clusters that share a plan, one must show an effect of each kind of fault that needs one. */
-function describeIdleKinds(
-  runs: readonly FinishedRun[],
-  { test: { resolved }, isWanted }: Pick<SelectedTest, "test" | "isWanted">,
-): string {
-  // In walks an action may always meet an outage. It must succeed in the part that has its script.
-  const { actions = [] } = resolved.database.support.faults;
-  const scripts = createPlan(resolved).known.filter((trial) => !trial.isWalk && isWanted(trial));
-  const optional = actions.filter((name) => !listFaultNames(scripts).includes(name));
-  const faults = runs.flatMap(
-    ({ verdict }) => findDetails(verdict.verdicts, "tested")?.faults ?? [],
-  );
-  const idle = faults.find(
-    ({ f }) =>
-      !optional.includes(f ?? "") && faults.every((one) => one.f !== f || one.effective === false),
-  );
-  return idle === undefined ? "" : `No ${idle.f} had an effect (${idle.evidence}).`;
-}
-
-/** A test of all trials must have each fault that the user's definition says the database survives. */
-function describeUntestedPromises({ test, database }: ResolvedTest): string {
+/** A whole search must have each fault that the user's definition says the database survives. */
+function findUntestedPromise({ test, database }: ResolvedTest): SearchVerdict["missing"] {
   const { omitted = [], trials = [] } = test.nemesis;
   const untested = omitted.find(({ what }) =>
     database.tolerance.survives?.some((one) => one === what),
   );
-  if (untested === undefined || test.database.isBuiltIn || !trials.includes("all")) return "";
-  return `The definition lists ${untested.what} under \`survives\`, but that was not tested: ${untested.why}.`;
+  if (untested === undefined || test.database.isBuiltIn || !trials.includes("all"))
+    return undefined;
+
+  const because = `The definition lists ${untested.what} under \`survives\`, but that was not tested: ${untested.why}.`;
+  return { because, nextStep: "a-fault-had-no-effect" };
 }
-
-/** Returns null if no trial is to blame, as when a limit of the whole run was missed. */
-function keepFailedTrials(table: TrialTable | null): TrialTable | null {
-  if (table === null) return null;
-
-  const rows = table.rows.filter(({ cells }) =>
-    cells.some(({ status }, i) => status === "invalid" && table.columns[i]!.isRequired),
-  );
-  return rows.length === 0 ? null : { ...table, rows };
-}
-
-/**
- * Whether several clusters may divide the trials of a test. A simulation must repeat itself exactly
- * and is quick anyway, and a limit is a statement about the whole run.
- */
-export const canShareTrials = ({ test }: ResolvedTest): boolean =>
-  test.nemesis.trials !== undefined && test.simulated !== true && test.limits === undefined;

@@ -2,15 +2,16 @@
 
 import { randomInt } from "node:crypto";
 import { createPlan } from "../../config/choose-plan.js";
-import { requireResolved } from "../../config/resolve-test.js";
+import { listSubjects } from "../../config/further-tests.js";
+import { withOptions } from "../../config/options.js";
+import { resolveTest } from "../../config/resolve-test.js";
 import { loadSuite, type SuiteTest } from "../../config/suite.js";
-import { dropRepeated, type Trial } from "../../core/trial.js";
 import { UsageError } from "../../core/usage-error.js";
 import { duration, integer, parseValue } from "../../option.js";
+import { joinShares } from "../../search/search.js";
 import type { Part } from "../campaign/campaign-file.js";
 import { readPart } from "../campaign/campaign-part.js";
-import { divideScripts } from "./divide-scripts.js";
-import { canShareTrials, type SelectedTest } from "./run-tests.js";
+import type { SelectedTest } from "./run-tests.js";
 
 /** The options of `kvtest ci` that say what runs. They have not been validated. */
 export interface SelectionOptions {
@@ -22,7 +23,7 @@ export interface SelectionOptions {
   readonly seed?: string | number;
 }
 
-/** How long each test tries further walks by default. */
+/** How long each search draws trials by default. */
 export const WALKING_TIME = "1m";
 
 export type SelectedSuite = Awaited<ReturnType<typeof selectSuite>>;
@@ -51,7 +52,7 @@ export async function selectSuite(path: string | undefined, flags: SelectionOpti
   const tests = selectPart(named, part);
   if (tests.length === 0) {
     throw new UsageError("no test selected:", [
-      `--shard ${flags.shard}: no test or trial is left for this part (use fewer parts)`,
+      `--shard ${flags.shard}: no test is left for this part (use fewer parts)`,
     ]);
   }
 
@@ -65,33 +66,24 @@ export async function selectSuite(path: string | undefined, flags: SelectionOpti
   return { suite, seed, tests, runs, testsOfPart, repeat, jobs, forMs };
 }
 
-/** A test with its position in the suite. */
-type Indexed = Omit<SelectedTest, "isWanted">;
-
 /**
- * Selects the tests and trials of this part. Every part has walks of its own, and scripts of about
- * the same length. Tests that cannot be divided go to the parts in turn.
- *
- * Scripts are divided by family, such as all trials that kill one node. Their names would not do: a
- * trial is named after a node or after a role, depending on whether the cluster turns out to have a
- * leader.
+ * Selects the tests of this part. Every part runs each search, with a seed of its own. The other tests
+ * go to the parts in turn.
  */
-function selectPart(tests: readonly Indexed[], part: Part): readonly SelectedTest[] {
-  return tests.flatMap(({ index, test, seed }) => {
-    const parts = Array.from({ length: part.count }, (_, i) => (index + i) % part.count);
-    const arrange = canShareTrials(test.resolved) ? createPlan(test.resolved).arrange : undefined;
-    const { partOf, hasWork } = divideScripts(arrange, parts);
-    if (!hasWork(part.index)) return [];
-
-    // The seed draws the walks.
-    const seedOfPart = (seed + part.index * SEEDS_PER_PART) % 2 ** 32;
-    const isWanted = (trial: Trial): boolean => trial.isWalk ?? partOf(trial) === part.index;
-    return { index, test, seed: arrange ? seedOfPart : seed, isWanted };
+function selectPart(tests: readonly SelectedTest[], part: Part): readonly SelectedTest[] {
+  return tests.flatMap((selected) => {
+    const { index, test, seed } = selected;
+    if (!test.resolved.test.nemesis.search)
+      return index % part.count === part.index ? selected : [];
+    return { ...selected, seed: (seed + part.index * SEEDS_PER_PART) % 2 ** 32 };
   });
 }
 
-/** Selects the tests that --only names. If --only matches no test, selects the matching trials. */
-function selectTests(tests: readonly Indexed[], only: string | undefined): readonly Indexed[] {
+/**
+ * Selects the tests that --only names. If it matches no test, it stands for `trials`: a mix of a
+ * search, or the name of a trial.
+ */
+function selectTests(tests: readonly SelectedTest[], only?: string): readonly SelectedTest[] {
   const exact = tests.filter(({ test }) => test.name === only);
   const named =
     exact.length > 0
@@ -100,42 +92,31 @@ function selectTests(tests: readonly Indexed[], only: string | undefined): reado
   if (named.length > 0 || only === undefined) return named;
 
   return tests.flatMap(({ index, test, seed }) => {
-    // Some trials are planned only after the baseline has found a leader. If no known trial
-    // matches, --only may name such a trial, so the trials are planned for an assumed leader.
-    const known = listTrials(test);
-    const mayNeedLeader = known.length > 0 && !known.some((name) => name.includes(only));
-    const names = mayNeedLeader
-      ? createPlan(test.resolved).arrange!({ leader: "leader" }).trials.map(({ name }) => name)
-      : known;
-    const trials = names.includes(only) ? [only] : names.filter((name) => name.includes(only));
-    if (trials.length === 0) return [];
+    const { search, trials } = test.resolved.test.nemesis;
+    if (trials === undefined) return [];
 
-    const { loaded } = test.resolved;
-    const resolved = requireResolved({ ...loaded, options: { ...loaded.options, trials } }, seed);
-    return { index, seed, test: { ...test, name: only, resolved } };
+    const own = search ? [only] : listTrials(test).filter((name) => name.includes(only));
+    const narrowed = resolveTest(withOptions(test.resolved.loaded, { trials: own }), seed);
+    if (own.length === 0 || !narrowed.ok) return [];
+    return { index, seed, test: { ...test, name: only, resolved: narrowed.value } };
   });
 }
 
-/** Lists the names of the trials of a test. A test without `trials` has none to list. */
-const listTrials = (
-  { resolved }: SuiteTest,
-  select = (trials: readonly Trial[]) => trials,
-): readonly string[] =>
-  resolved.test.nemesis.trials === undefined
-    ? []
-    : [...new Set(select(createPlan(resolved).known).map(({ name }) => name))].sort();
-
-export const listWantedTrials = ({ test, isWanted }: SelectedTest): readonly string[] =>
-  listTrials(test, (trials) => dropRepeated(trials).filter(isWanted));
+/** Lists the shares of a search, or the names of the trials that a test selects. */
+export function listTrials({ resolved }: SuiteTest): readonly string[] {
+  const { search, trials } = resolved.test.nemesis;
+  if (search) return joinShares(listSubjects(resolved).subjects).map(({ name }) => name);
+  return trials ? [...new Set(createPlan(resolved).known.map(({ name }) => name))].sort() : [];
+}
 
 /**
  * If --only selects one test, --seed replaces the seed of that test. With the whole name of the test
  * this is the printed command that repeats a run, so there are no retries with other seeds.
  */
 function withFlags(
-  tests: readonly Indexed[],
+  tests: readonly SelectedTest[],
   { seed, only }: SelectionOptions,
-): readonly Indexed[] {
+): readonly SelectedTest[] {
   if (seed === undefined || only === undefined || tests.length !== 1) return tests;
 
   const { index, test } = tests[0]!;

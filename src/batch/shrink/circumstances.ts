@@ -8,7 +8,7 @@ import { listSituationsByTrial, type SituationId } from "../../../checker/run/si
 import type { ResolvedTest } from "../../core/resolved-test.js";
 import { type Action, hasLoad, type Trial } from "../../core/trial.js";
 import { createCast } from "../../plan/cast.js";
-import { measureFailover } from "../../plan/scripts.js";
+import { measureFailover } from "../../plan/named-trials.js";
 import { createNumbering } from "../../plan/written-plan.js";
 import type { RerunsInput } from "./reruns.js";
 

@@ -6,8 +6,7 @@ import { mayFailOver } from "../../../checker/run/run-record.js";
 import { findStatedFailover } from "../../core/database.js";
 import type { Action, Trial } from "../../core/trial.js";
 import type { PlanInput } from "../../plan/cast.js";
-import { buildWalk, findStep, readWalk } from "../../plan/walk.js";
-import { changesVersion } from "../../plan/walk-operations.js";
+import { buildWalk, changesVersion, findStep, readWalk } from "../../plan/walk.js";
 import type { Step, Walk } from "../../plan/walk-text.js";
 import { createNumbering } from "../../plan/written-plan.js";
 
@@ -91,7 +90,7 @@ function joinEpisodes(episodes: readonly Episode[], input: PlanInput): Series {
 export function measureSeries(series: Series, input: PlanInput) {
   const actions = series.flatMap((trial) => trial.actions);
   const requests = actions.map((one) =>
-    one.kind === "send" ? one.count : Number(one.kind === "repeat"),
+    one.kind === "send" || one.kind === "repeat" ? (one.count ?? 1) : 0,
   );
   return {
     steps: listEpisodes(series, input).length,

@@ -9,11 +9,11 @@ import { createPlan, listFaultNames } from "../../config/choose-plan.js";
 import type { Learned } from "../../core/observer.js";
 import type { ResolvedTest } from "../../core/resolved-test.js";
 import { DATA_CHECKERS } from "../../diagnosis/outline.js";
+import { followMachine } from "../../search/machine.js";
+import { Scheduler } from "../../search/scheduler.js";
 import type { FoundViolation, RunOutcome } from "../campaign/run-outcome.js";
 import type { EndedRun } from "../evaluations.js";
-import { followMachine } from "../machine.js";
 import type { Runner, RunRequest } from "../runner.js";
-import { Scheduler } from "../scheduler.js";
 import type { Series } from "./fewer-trials.js";
 
 export interface Rerun {
@@ -138,10 +138,10 @@ class Repeater {
     };
 
     mkdirSync(kept.out, { recursive: true });
-    const listLateness = () =>
+    const listLags = () =>
       this.#jobs === null && running.size === scheduler.places ? [...running.values()] : null;
     const stopFollowing =
-      this.#jobs === null ? followMachine(scheduler, { dir: kept.out, listLateness }) : null;
+      this.#jobs === null ? followMachine(scheduler, { dir: kept.out, listLags }) : null;
     await scheduler
       .run(() => (isOver() ? undefined : queue.take()), rerun)
       .finally(() => stopFollowing?.());

@@ -10,7 +10,7 @@ import { listFaultNames } from "../../config/choose-plan.js";
 import type { ResolvedTest } from "../../core/resolved-test.js";
 import { type Action, isWait } from "../../core/trial.js";
 import { awaitWrites, createCast } from "../../plan/cast.js";
-import { measureFailover } from "../../plan/scripts.js";
+import { measureFailover } from "../../plan/named-trials.js";
 import { buildWalk, readWalk } from "../../plan/walk.js";
 import { createNumbering } from "../../plan/written-plan.js";
 import { changeWalks, type Series } from "./fewer-trials.js";

@@ -12,11 +12,11 @@ import { formatList } from "../../../checker/base/text.js";
 import type { Learned, RunObserver } from "../../core/observer.js";
 import type { ResolvedTest } from "../../core/resolved-test.js";
 import { UsageError } from "../../core/usage-error.js";
+import { followMachine, watchRoom } from "../../search/machine.js";
+import { openResults } from "../../search/results-file.js";
+import { Scheduler } from "../../search/scheduler.js";
 import type { EvaluationResult } from "../evaluations.js";
-import { followMachine, watchRoom } from "../machine.js";
-import { openResults } from "../results-file.js";
 import { limitJobs, type Runner, type RunRequest } from "../runner.js";
-import { Scheduler } from "../scheduler.js";
 import { runFigures } from "./figures.js";
 import { missesGoal } from "./properties.js";
 import { type Databases, resolveSetting } from "./settings.js";
@@ -169,10 +169,10 @@ class RunningSweep {
     const takeTask = (): SweepTask | undefined =>
       this.#waiting.size === 0 || hasRoom(this.#lateMs.size) ? queue.shift() : undefined;
 
-    const listLateness = () =>
+    const listLags = () =>
       this.#lateMs.size === scheduler.places ? [...this.#lateMs.values()] : null;
     const stopFollowing =
-      mayOverlap && !measures ? followMachine(scheduler, { dir, listLateness }) : null;
+      mayOverlap && !measures ? followMachine(scheduler, { dir, listLags }) : null;
 
     await scheduler
       .run(takeTask, (task, stepAside, comeBack) => {

@@ -3,7 +3,7 @@
 import { WALK } from "../../../checker/run/run-record.js";
 import { createPlan } from "../../config/choose-plan.js";
 import { PLAN_OPTIONS } from "../../config/options.js";
-import { HALF_DONE_WRITES, MAJORITY_LOST } from "../../plan/scripts.js";
+import { HALF_DONE_WRITES, MAJORITY_LOST } from "../../plan/named-trials.js";
 import { REFERENCE } from "../../reference/reference.js";
 import { type Databases, isAboutFaults, resolveSetting, type Setting } from "./settings.js";
 import type { SweepPlan } from "./sweep-plan.js";
@@ -95,7 +95,8 @@ export function addRefutations(
 function planFamilies(databases: Databases, setting: Setting, seed: number): readonly string[] {
   const resolved = resolveSetting(databases, setting, seed);
   const plan = resolved.ok ? createPlan(resolved.value) : null;
-  const trials = plan?.arrange ? plan.known.filter((trial) => !trial.measuresFailover) : [];
+  const trials =
+    plan?.kind === "standard" ? plan.known.filter((trial) => !trial.measuresFailover) : [];
   return trials.map(({ name, family = name }) => family);
 }
 

@@ -11,7 +11,7 @@ import { readInput } from "../../core/inputs.js";
 import { hideInOptions } from "../../core/secrets.js";
 import { createDirectory, formatRunId, writeJson } from "../../directory/create-run.js";
 import { REFERENCE } from "../../reference/reference.js";
-import { readResults } from "../results-file.js";
+import { readResults } from "../../search/results-file.js";
 import { formatArguments, type Setting } from "./settings.js";
 
 export const SWEEP_FILES = {

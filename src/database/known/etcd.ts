@@ -42,7 +42,7 @@ export const etcd = defineKnownDatabase("etcd", {
   },
   results: [
     { flags: "--nemesis partition,kill", found: null },
-    { flags: '--trials "all nodes killed"', found: null },
+    { flags: '--trials "all nodes down"', found: null },
     { flags: "--nemesis remove,partition", found: null },
     { flags: "--workload list-append --nemesis partition,pause", found: null },
     { flags: "--workload scan --nemesis partition,kill", found: null },

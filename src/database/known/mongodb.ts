@@ -53,7 +53,7 @@ export const mongodb = defineKnownDatabase("mongodb", {
   },
   results: [
     { flags: "--nemesis partition,kill --time-limit 30", found: null },
-    { flags: '--trials "all nodes killed"', found: null },
+    { flags: '--trials "all nodes down"', found: null },
     { flags: `--workload list-append ${FAILOVER}`, found: null },
     { flags: `--workload watch ${FAILOVER}`, found: null },
     {

@@ -107,7 +107,7 @@ const settings = {
 };
 
 const results = [
-  { flags: '--set failover=none --trials "all nodes killed"', found: null },
+  { flags: '--set failover=none --trials "all nodes down"', found: null },
   { flags: '--set failover=none --faults "at 4s damage n1 lose-unsynced"', found: null },
   {
     flags:

@@ -27,7 +27,7 @@ const ABOUT_POWER = `  # If it syncs each write before it acknowledges it, this 
   # survives: [power-failure]
 `;
 
-const ABOUT_TRIALS = `# To leave trials out of \`kvtest ci\`, add to run: trials: [all, not all nodes]. \`npx kvtest ci --list\` names them.
+const ABOUT_TRIALS = `# To leave a mix out of \`kvtest ci\`, add to run: trials: [all, not bulk]. \`npx kvtest ci --list\` names them.
 `;
 
 /** A comment above each field of a definition, in the order of the file. */
@@ -151,7 +151,7 @@ export function formatOwnSuite(
     ];
   });
 
-  return `# \`npx kvtest run\` tests this database, and \`npx kvtest ci\` runs all trials. After a change: \`npx kvtest doctor\`.
+  return `# \`npx kvtest run\` tests this database, and \`npx kvtest ci\` searches it for bugs. After a change: \`npx kvtest doctor\`.
 # All fields: reference/fields.md of the guide, which \`npx kvtest --help\` locates.
 database:
 ${lines.map((line) => `  ${line}\n`).join("")}${learned.survives === undefined ? ABOUT_POWER : ""}

@@ -8,7 +8,7 @@ import { requireResolved } from "../../config/resolve-test.js";
 import type { Learned, RunObserver } from "../../core/observer.js";
 import type { TestSource } from "../../core/resolved-test.js";
 import { runResolvedTest } from "../../harness/run-test.js";
-import { MEASUREMENT } from "../../plan/scripts.js";
+import { MEASUREMENT } from "../../plan/named-trials.js";
 
 /** The failover time is rounded up to a multiple of this, because elections vary in length. */
 const PRECISION_MS = 100;

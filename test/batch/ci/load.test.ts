@@ -33,7 +33,7 @@ const YAML = `# a suite
 run: { nodes: 3, time-limit: 2s }
 unknown: retry
 tests:
-  - name: calm
+  - { name: calm, run: { nemesis: none } }
   - name: partition
     run:
       nemesis: [partition, kill]

@@ -6,7 +6,6 @@ import {
   countsIfInterrupted,
   decideOutcome,
   judgeSuite,
-  selectDeciding,
   shouldRetry,
 } from "../../../src/batch/ci/policy.js";
 import type { TestResult } from "../../../src/batch/ci/run-tests.js";
@@ -75,14 +74,6 @@ test("a proven violation is not retried; an unknown verdict and a missed limit c
   expect(shouldRetry(ordinary, [slow])).toBe(true);
   expect(shouldRetry({ ...ordinary, retries: 0 }, [slow])).toBe(false);
   expect(shouldRetry({ ...ordinary, expected: "invalid" }, [slow])).toBe(false);
-});
-
-test("the worst verdict of all clusters decides, whichever cluster has it", () => {
-  const [valid, unknown, invalid] = (["valid", "unknown", "invalid"] as const).map((status) => ({
-    verdict: { status },
-  }));
-  expect(selectDeciding([valid!, invalid!, unknown!])).toEqual([invalid]);
-  expect(selectDeciding([valid!, unknown!, valid!])).toEqual([unknown]);
 });
 
 test("of an interrupted test, only a violation counts that the suite does not expect", () => {

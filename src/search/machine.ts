@@ -15,8 +15,8 @@ export interface Reading {
   readonly freeAtFirst: Space;
 }
 
-/** For each cluster, how late the timers of its process of kvtest are, in ms. Null while it starts. */
-type Lateness = readonly (number | null)[];
+/** For each cluster, the event-loop lag of its process of kvtest, in ms. Null while it starts. */
+type Lags = readonly (number | null)[];
 
 /** Add a cluster, keep their number, or take one away for lack of something. */
 type Advice = "add" | "keep" | { readonly lack: "processor time" | keyof Space };
@@ -32,7 +32,7 @@ const LATE_MS = { toAdd: 40, toRemove: 150 };
 const FREE_SHARE = { toAdd: 0.5, toRemove: 0.25 };
 
 /** Other programs count as part of the clusters, so a machine that is busy anyway gets few. Pure. */
-export function advise({ slowdown, free, freeAtFirst }: Reading, clusters: Lateness): Advice {
+export function advise({ slowdown, free, freeAtFirst }: Reading, clusters: Lags): Advice {
   const starting = clusters.filter((ms) => ms === null).length;
   const started = clusters.length - starting;
   const lateMs = Math.max(...clusters.map((ms) => ms ?? 0));
@@ -67,7 +67,7 @@ interface Following {
   /** A folder on the disk of the clusters. */
   readonly dir: string;
   /** Returns null if the number must not change now, as when the last change is still under way. */
-  readonly listLateness: () => Lateness | null;
+  readonly listLags: () => Lags | null;
   /** Whether there is work for another cluster. Default: yes. */
   readonly wantsMore?: () => boolean;
   readonly onWarning?: (text: string) => void;
@@ -81,7 +81,7 @@ interface Following {
  * quota of a container, and the neighbours of a virtual machine.
  */
 export function followMachine(scheduler: Scheduler, following: Following): () => void {
-  const { dir, listLateness, wantsMore = () => true, onWarning } = following;
+  const { dir, listLags, wantsMore = () => true, onWarning } = following;
   const freeAtFirst = measureSpace(dir);
   const lacking = new Set<string>();
   let slowdown = 1;
@@ -92,7 +92,7 @@ export function followMachine(scheduler: Scheduler, following: Following): () =>
 
   const timer = setInterval(() => {
     slowdown += SMOOTHING * (measureSlowdown() - slowdown);
-    const clusters = listLateness();
+    const clusters = listLags();
     if (clusters === null) return;
 
     const advice = advise({ slowdown, free: measureSpace(dir), freeAtFirst }, clusters);

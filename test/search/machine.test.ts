@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { advise, type Reading } from "../../src/batch/machine.js";
+import { advise, type Reading } from "../../src/search/machine.js";
 
 const read = ({ slowdown = 1, memory = 98, disk = 100 }): Reading => ({
   slowdown,

@@ -1,14 +1,12 @@
 /**
- * The scripts of the standard plan, by kind of fault. Pure.
+ * The named trials of `kvtest run`: the faults that a person would try first. Pure.
  *
- * Like the functional tests of etcd, each script injects a fault, holds it and reverts it. The
- * scripts are about thresholds that the short outages of walks do not cross: timeouts, snapshots
- * and full speed.
+ * Like the functional tests of etcd, each injects a fault under a steady load, holds it and reverts
+ * it. Rare defects are left to the walks of a search (`mixes.ts`).
  */
 
 import { majorityOf } from "../../checker/base/quorum.js";
-import { WALK } from "../../checker/run/run-record.js";
-import { LONG_MS, type SituationId } from "../../checker/run/situations.js";
+import type { SituationId } from "../../checker/run/situations.js";
 import type { Fault } from "../../nemesis/fault.js";
 import { completeGrudge, isolate } from "../../nemesis/schedule/grudge.js";
 import type { Version } from "../../nemesis/system.js";
@@ -24,9 +22,7 @@ import {
   cutOff,
   cutOutgoing,
   cutPower,
-  delayPastTimeouts,
-  hasElections,
-  IMPATIENT_MS,
+  FAILOVER_LIMIT_MS,
   inject,
   injectAfterWrite,
   isReplaceable,
@@ -42,8 +38,6 @@ import {
 
 /** A node that is restarted is down for no longer than a supervisor would take. */
 const RESTART_MS = 500;
-/** So many writes are enough to show that a new leader has taken over. */
-const FEW_WRITES = 5;
 /**
  * The warm-up before a leader is taken away. An election may be long, and a run in which hardly any
  * request has succeeded proves nothing.
@@ -58,18 +52,8 @@ const BUSY_WRITES = 100;
 const SLOW_WRITE_MS = 16;
 /** Where keys are said to stay blocked, the probes try for so long whether that is true. */
 const CHECK_BLOCKED_MS = 200;
-/**
- * How long the clients send nothing. Some databases do certain work only after several idle
- * seconds.
- */
-const QUIET_MS = 5000;
-/**
- * How long a node that catches up stays up each time: for about one, two and four rounds of slow
- * messages.
- */
-const UPTIMES_MS = [400, 800, 1600];
-/** Latencies between nodes, all within the usual timeouts. */
-const LATENCY_MS = { slight: 3, noticeable: 20, slow: 50, lagging: 120 };
+/** The latency of slow links, which is within the usual timeouts. */
+const SLOW_LINKS_MS = 50;
 /**
  * The latency to a lagging node, as a share of `Cast.holdMs`. The node is to lag as far as it can
  * without timeouts, and `holdMs` grows with the timeouts of the cluster.
@@ -87,21 +71,6 @@ const BUSY: readonly Action[] = [
   { kind: "load", load: { requests: "max" } },
   awaitWrites(BUSY_WRITES),
 ];
-
-/** Marks trials whose outages also occur in the trials of another family. */
-const repeatedIn = (family: string | undefined, trials: readonly Trial[]): readonly Trial[] =>
-  trials.map((trial) => ({ ...trial, repeatedIn: family }));
-
-/**
- * Marks trials as repeated in walks if the cluster has elections. Only then do most steps of a walk
- * last until timeouts expire.
- */
-const repeatedInWalks = (cast: Cast, trials: readonly Trial[]): readonly Trial[] =>
-  repeatedIn(hasElections(cast) ? WALK : undefined, trials);
-
-/** The leader, if the cluster has elections and enough nodes for a majority without it. */
-const listElected = (cast: Cast): readonly Subject[] =>
-  hasElections(cast) && cast.nodes.length > 2 ? cast.leaders : [];
 
 /** One trial for each subject, whose name takes the place of NODE in the `title`. */
 const forEach = (
@@ -160,81 +129,8 @@ function splitOff(
   return [cast.nodes.filter((peer) => !majority.includes(peer)), majority];
 }
 
-/**
- * A node is away until the others have dropped their logs, so that it must catch up from a
- * snapshot. The actions of `goOn` follow its return.
- */
-const missManyWrites = (
-  { nodes, subjects, limitMs, writesUntilSnapshot }: Cast,
-  title: string,
-  takeAway: (node: string) => Action,
-  goOn: (node: string) => readonly Action[] = () => [],
-): readonly Trial[] =>
-  forEach(
-    nodes.length < 2 ? [] : subjects.slice(-1),
-    title,
-    (node) => [
-      ...BUSY,
-      takeAway(node),
-      awaitWrites(writesUntilSnapshot, Math.max(limitMs, SLOW_WRITE_MS * writesUntilSnapshot)),
-      USUAL_LOAD,
-      REVERT_ALL,
-      ...goOn(node),
-    ],
-    ["far-behind"],
-  );
-
-/** Kills all nodes at once, after the actions of `warmUp`. */
-export const killAll = (name: string, nodes: readonly string[], warmUp = BUSY): Trial => ({
-  name,
-  aims: ["all-down"],
-  actions: [...warmUp, kill(...nodes), wait(RESTART_MS)],
-});
-
-/** The name of the only trial that writes large values. */
-export const LARGE = "large values";
-
-/**
- * Large values are replicated and changed, reach a node that has missed them, and are read from the
- * disks again, as far as the test has these `kinds` of faults. They are few, so that even a store that
- * sends its whole log in each message can bear them.
- */
-export function writeLargeValues(cast: Cast, kinds: readonly string[]): Trial {
-  const { nodes, holdMs, limitMs, hasRoles, againstKillingAll } = cast;
-  const absent = nodes.at(-1)!;
-  const to = nodes.length > 1 ? listOthers(cast, absent) : nodes;
-  const awaitWrite: Action = { kind: "repeat", request: "write", to, limitMs };
-  const requests: readonly Action[] = [
-    { kind: "send", request: "write-large", to, count: 4, limitMs: holdMs },
-    { kind: "send", request: "read", to: nodes, count: RECENT_KEYS, limitMs: holdMs },
-    { kind: "send", request: "write", to, count: 4, limitMs: holdMs },
-  ];
-
-  const actions: Action[] = [{ kind: "load", load: { requests: "none" } }, ...requests];
-  if (kinds.includes("partition") && nodes.length > 1) {
-    actions.push(
-      inject(cutOff(cast, absent)),
-      awaitWrite,
-      ...requests,
-      wait(holdMs),
-      REVERT_ALL,
-      awaitWrite,
-    );
-  }
-  actions.push(USUAL_LOAD);
-  if (kinds.includes("kill") && againstKillingAll === undefined) {
-    actions.push(kill(...nodes), wait(RESTART_MS));
-  }
-  return { name: LARGE, hasRoles: hasRoles || undefined, actions };
-}
-
 /** The end of the name of the trial that measures the failover. */
 export const MEASUREMENT = "away until the others go on";
-/**
- * How long the measurement waits for a failover. Election timeouts of 24 s have been seen, and the
- * first election may end in a tie.
- */
-export const FAILOVER_PATIENCE_MS = 60_000;
 
 /**
  * Measures whether the other nodes serve every key without the leader, and how soon. Without roles
@@ -244,7 +140,7 @@ export const FAILOVER_PATIENCE_MS = 60_000;
 export function measureFailover(
   cast: Cast,
   kinds: readonly string[],
-  patienceMs = FAILOVER_PATIENCE_MS,
+  patienceMs = FAILOVER_LIMIT_MS,
 ): Trial | null {
   const { hasRoles, nodes, failover } = cast;
   const limitMs = failover === undefined ? patienceMs : cast.limitMs;
@@ -287,139 +183,66 @@ export function measureFailover(
 /** The name of the trial that leaves only a minority of the nodes running. */
 export const MAJORITY_LOST = "majority lost";
 
-type Scripts = { readonly [kind: string]: (cast: Cast) => readonly Trial[] };
+/** A row of the table below: a kind of fault, and the trials that it gives on a cluster. */
+type Row = readonly [kind: string, list: (cast: Cast) => readonly Trial[]];
 
-/** The scripts of each kind of fault, the most informative first. */
-export const SCRIPTS: Scripts = {
-  partition(cast) {
-    const { nodes, subjects, leaders, holdMs, limitMs } = cast;
-    const isolating = (node: string) => inject(cutOff(cast, node));
-    const minorities = takeEachAway(
-      { ...cast, subjects: nodes.length < 5 ? [] : leaders.slice(0, 1) },
-      "NODE in a minority",
-      (node) => inject(cut(completeGrudge(splitOff(cast, node)))),
-    );
+/** The first and the last subject, each with a trial that holds a fault. */
+const holdAtSamples = (cast: Cast, title: string, hinder: (cast: Cast, node: string) => Fault) =>
+  forEach(
+    cast.subjects.filter((_, i) => i === 0 || i === cast.subjects.length - 1),
+    title,
+    (node) => hold(hinder(cast, node), cast.holdMs),
+  );
 
-    const samples = subjects.filter((_, i) => i === 0 || i === subjects.length - 1);
-    const oneWay = samples.flatMap((subject) => [
-      ...forEach([subject], "NODE cannot send", (node) => hold(cutOutgoing(cast, node), holdMs)),
-      ...forEach([subject], "NODE cannot receive", (node) => hold(cutIncoming(cast, node), holdMs)),
-    ]);
-
-    const long = takeEachAway(
-      { ...cast, holdMs: Math.max(LONG_MS, holdMs), deposedMs: LONG_MS },
-      "long partition of NODE",
-      isolating,
-    );
-    const ofLast = long.at(-1)!;
-
-    // Unlike a node that was killed, a node that was cut off still has its old state in memory. A
-    // store that reads at its leader shows what the node has caught up on only if it leads. So
-    // another node falls behind next, and then the leader goes.
-    const handOver = listElected(cast)
-      .flatMap(({ node }) => [nodes[1]!, node])
-      .flatMap((node) => [isolating(node), awaitWrites(FEW_WRITES, limitMs), REVERT_ALL]);
-
-    return [
-      ...repeatedInWalks(cast, takeEachAway(cast, "NODE isolated", isolating, ["deposed-read"])),
-      ...repeatedInWalks(cast, [...minorities, ...oneWay]),
-      { ...ofLast, aims: [...(ofLast.aims ?? []), "long-isolated-read"] },
-      ...long.slice(0, -1),
-      ...missManyWrites(cast, "NODE cut off for many writes", isolating, () => handOver),
-    ];
-  },
-  kill(cast) {
-    const { nodes, holdMs } = cast;
-    const allKilled = killAll("all nodes killed", nodes);
-    const allStopped = hold({ f: "kill", who: nodes, signal: "SIGTERM" }, RESTART_MS);
-    const loseMajority = [kill(...splitOff(cast, nodes[0]!)[1]), wait(holdMs)];
-    const majorityLost: Trial = {
-      name: MAJORITY_LOST,
-      aims: ["no-majority"],
-      actions: loseMajority,
-    };
-    const impatient: Trial = {
-      name: "no quorum for impatient clients",
-      aims: majorityLost.aims,
-      actions: [
-        { kind: "load", load: { timeout: { ms: IMPATIENT_MS } } },
-        wait(IMPATIENT_MS),
-        ...loseMajority,
-      ],
-    };
-
-    // Slow links stretch the transfer of the snapshot. The node gets further each time.
-    const interrupted = missManyWrites(cast, "NODE restarts while it catches up", kill, (node) => {
-      const crash: Fault = { f: "kill", who: [node] };
-      return [
-        inject(slowLinks(cast, [node], 2 * LATENCY_MS.lagging)),
-        ...UPTIMES_MS.flatMap((upMs) => [wait(upMs), inject(crash), revert(crash)]),
-      ];
-    });
-
-    // Whether the kill of all nodes loses a write is a matter of chance, so it is repeated.
-    return [
-      ...repeatedInWalks(cast, takeEachAway(cast, "NODE down", kill)),
-      // The early trials keep the rate of the test, so that short runs and sweeps measure latency at it.
-      ...repeatedIn(allKilled.name, [killAll("all nodes down", nodes, [])]),
-      ...(nodes.length < 3 ? [] : repeatedIn(impatient.name, [majorityLost])),
-      { name: "all nodes stopped", actions: allStopped },
-      allKilled,
-      ...repeatedIn(WALK, [allKilled]),
-      ...repeatedIn(interrupted[0]?.family, missManyWrites(cast, "NODE misses many writes", kill)),
-      ...(nodes.length < 3 ? [] : [impatient]),
-      ...interrupted,
-      // What other trials have left only in memory, such as a snapshot or a shortened log, shows
-      // after a restart.
-      { ...killAll(allKilled.name, nodes, []), isOnEveryCluster: true },
-    ];
-  },
-  pause(cast) {
-    // After the quiet time, a node that has missed writes wakes up, and is the first candidate in
-    // the election. The clients stay quiet during the election.
-    const quiet = forEach(listElected(cast), "NODE lost after a quiet time", (leader) => [
-      ...hold(pause("follower"), cast.deposedMs),
-      { kind: "load", load: { requests: "none" } },
-      wait(QUIET_MS),
-      ...hold(cutOff(cast, leader), LATENCY_MS.lagging),
-      revert(pause("follower")),
-      wait(cast.holdMs),
-      USUAL_LOAD,
-      awaitWrites(FEW_WRITES, cast.limitMs),
-    ]);
-    const paused = takeEachAway(cast, "NODE paused", (node) => inject(pause(node)));
-    return [...repeatedInWalks(cast, paused), ...quiet];
-  },
-  delay(cast) {
-    const { nodes, subjects, holdMs } = cast;
-    const slow = (to: readonly string[], ms: number) => hold(slowLinks(cast, to, ms), holdMs);
-
-    return [
-      ...repeatedInWalks(cast, [{ name: "slow links", actions: slow(nodes, LATENCY_MS.slow) }]),
-      ...forEach(subjects.slice(-1), "slow links to NODE", (node) => [
-        ...BUSY,
-        ...slow([node], Math.round(LAG_SHARE * holdMs)),
-      ]),
-      // Every round of messages takes long, and one node still lags behind them.
-      ...forEach(
-        nodes.length < 3 ? [] : subjects.slice(-1),
-        "all links slow and those to NODE slower",
-        (node) => [
-          ...BUSY,
-          inject(slowLinks(cast, listOthers(cast, node), LATENCY_MS.slight)),
-          ...slow([node], LATENCY_MS.noticeable),
-        ],
+/** The named trials. Within a kind, the most informative come first. */
+export const NAMED_TRIALS: readonly Row[] = [
+  [
+    "partition",
+    (cast) =>
+      takeEachAway(cast, "NODE isolated", (node) => inject(cutOff(cast, node)), ["deposed-read"]),
+  ],
+  [
+    "partition",
+    (cast) =>
+      takeEachAway(
+        { ...cast, subjects: cast.nodes.length < 5 ? [] : cast.leaders.slice(0, 1) },
+        "NODE in a minority",
+        (node) => inject(cut(completeGrudge(splitOff(cast, node)))),
       ),
-      // A node passes on many writes, which are committed but time out. The clients of the other
-      // nodes see what these writes did. Walks send too few requests for that. The fault lasts as
-      // long as its latency, so that the requests have timed out before it ends.
-      ...forEach(listElected(cast), "late replies from NODE to one other", (leader) => [
-        { kind: "load", load: { timeout: { ms: IMPATIENT_MS, at: "follower" } } },
-        ...hold(delayPastTimeouts(cast, leader, "follower"), 2 * holdMs),
-      ]),
-    ];
-  },
-};
+  ],
+  [
+    "partition",
+    (cast) => {
+      const mute = holdAtSamples(cast, "NODE cannot send", cutOutgoing);
+      const deaf = holdAtSamples(cast, "NODE cannot receive", cutIncoming);
+      return mute.flatMap((trial, i) => [trial, deaf[i]!]);
+    },
+  ],
+  ["kill", (cast) => takeEachAway(cast, "NODE down", kill)],
+  [
+    "kill",
+    ({ nodes }) => [
+      { name: "all nodes down", aims: ["all-down"], actions: [kill(...nodes), wait(RESTART_MS)] },
+    ],
+  ],
+  [
+    "kill",
+    (cast) => {
+      const actions = [kill(...splitOff(cast, cast.nodes[0]!)[1]), wait(cast.holdMs)];
+      return cast.nodes.length < 3 ? [] : [{ name: MAJORITY_LOST, aims: ["no-majority"], actions }];
+    },
+  ],
+  ["pause", (cast) => takeEachAway(cast, "NODE paused", (node) => inject(pause(node)))],
+  [
+    "delay",
+    (cast) => [
+      {
+        name: "slow links",
+        actions: hold(slowLinks(cast, cast.nodes, SLOW_LINKS_MS), cast.holdMs),
+      },
+    ],
+  ],
+];
 
 /**
  * Runs an operator's action under load, on one node after the other. What it has done to the files
@@ -547,46 +370,6 @@ export function listHalfDoneWrites(cast: Cast): readonly Trial[] {
   }));
 }
 
-/** How much longer each call of a slow disk takes. */
-const SLOW_DISK_MS = 100;
-
-const slowDisks = (who: readonly string[], on: "write" | "fsync"): Fault => ({
-  f: "disk",
-  who,
-  failure: { kind: "slow", on, delayMs: SLOW_DISK_MS },
-});
-
-/**
- * A slow disk stretches the moments between two calls, so that a crash can fall between any two
- * steps of an update.
- */
-export function listSlowDiskCrashes(cast: Cast): readonly Trial[] {
-  const { nodes, holdMs } = cast;
-  const all: Trial = {
-    name: "all nodes killed with slow disks",
-    actions: [
-      ...BUSY,
-      ...hold(slowDisks(nodes, "write"), holdMs / 5),
-      kill(...nodes),
-      wait(RESTART_MS),
-    ],
-  };
-
-  const catchingUp = missManyWrites(
-    cast,
-    "NODE crashes while it catches up",
-    (node) => inject(cutOff(cast, node)),
-    (node) => [
-      inject(slowDisks([node], "fsync")),
-      inject({ f: "crash-loop", who: [node], upMs: LONG_MS / 2, downMs: 1, atSlowCalls: true }),
-      wait(2 * LONG_MS),
-    ],
-  );
-
-  // Whether a crash hits the right moment is still a matter of chance, so the scripts are repeated.
-  return [1, 2, 3].flatMap(() => [all, ...catchingUp]);
-}
-
 const [HOLDER, ASKER] = AIMED_CLIENTS;
 
 /** A trial that only holds one fault. */
@@ -595,8 +378,8 @@ const single = (name: string, fault: Fault, ms: number): Trial => ({
   actions: hold(fault, ms),
 });
 
-/** The scripts that hit clients, for workloads with leases. They come before those of the nodes. */
-export const CLIENT_SCRIPTS: Scripts = {
+/** The trials that hit clients, for workloads with leases. They come before those of the nodes. */
+export const CLIENT_TRIALS: { readonly [kind: string]: Row[1] } = {
   partition(cast) {
     const { nodes, leaders, holdMs } = cast;
     const [minority, majority] = splitOff(cast, nodes[0]!);
@@ -631,5 +414,5 @@ export const CLIENT_SCRIPTS: Scripts = {
   },
 };
 
-/** The kinds with scripts of their own. The faults of other kinds are drawn. */
-export const PLANNED_KINDS = Object.keys(SCRIPTS);
+/** The kinds with named trials. The faults of other kinds are drawn. */
+export const PLANNED_KINDS = [...new Set(NAMED_TRIALS.map(([kind]) => kind))];

@@ -4,7 +4,7 @@ import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { countCores, Scheduler } from "../../src/batch/scheduler.js";
+import { countCores, Scheduler } from "../../src/search/scheduler.js";
 import { freshDir } from "../cli/kvtest.js";
 
 /** Runs the jobs of a queue. A job ends when the test calls `end` for it. */

@@ -1,0 +1,466 @@
+/**
+ * Mixes: the lists from which the steps of a walk are drawn. Pure.
+ *
+ * Defects differ in what they need: many elections, competing clients, a thousand writes, or a long
+ * silence. One list for all of them would make every walk slow, so each need has a row here. If a
+ * defect gets away, widen a list.
+ */
+
+import { majorityOf } from "../../checker/base/quorum.js";
+import { mayFailOver } from "../../checker/run/run-record.js";
+import type { SituationId } from "../../checker/run/situations.js";
+import { explainUnsupported } from "../../nemesis/inject/capabilities.js";
+import { createDraw, type LabelledDraw, pickOne, shuffle } from "../../nemesis/schedule/draw.js";
+import { isRegister } from "../core/test-spec.js";
+import { listEffects, POWER_FAILURE, SLOW_DISK, type Trial } from "../core/trial.js";
+import { type Cast, createCast, hasPowerFailures, type PlanInput } from "./cast.js";
+import { buildWalk, ENDS, MANY_WRITES, RESTARTS, WAYS } from "./walk.js";
+import { LATENCIES, MOMENTS, type Step } from "./walk-text.js";
+
+/** How many nodes something hits. */
+type Group = "none" | "one" | "minority" | "all but one" | "all";
+
+/** What a step draws from. A value that is listed twice is drawn twice as often. */
+interface Lists {
+  readonly way: readonly Step["way"][];
+  readonly away: readonly Exclude<Group, "none" | "all">[];
+  readonly lagMs: readonly number[];
+  readonly isBusy: readonly boolean[];
+  readonly restarts: readonly Group[];
+  readonly restartAs: readonly NonNullable<Step["restartAs"]>[];
+  readonly hasAction: readonly boolean[];
+  readonly latency: readonly number[];
+  readonly absentWrites: readonly number[];
+  readonly until: readonly Step["until"][];
+  readonly reads: readonly number[];
+}
+
+/** What the definition and the test allow. */
+interface Allowed {
+  /** The faults that steps may have, as `listEffects` names them. */
+  readonly faults: readonly string[];
+  /** Those of them that are an operator's: actions and upgrades. */
+  readonly operations: readonly string[];
+  readonly countsMessages: boolean;
+  readonly hasFailover: boolean;
+  readonly hasRegisters: boolean;
+  readonly hasEdgeCases: boolean;
+}
+
+export interface Mix {
+  /** Its part of the clusters' time, compared with that of the others. */
+  readonly share: number;
+  readonly isAllowed: (allowed: Allowed) => boolean;
+  /** The lists of each step, where they differ from `USUAL`. */
+  readonly steps: readonly Partial<Lists>[];
+  /**
+   * Set if a walk draws from only a few values of each list, so that a series of like steps, such
+   * as three without a write, is common (Groce et al., "Swarm Testing", ISSTA 2012, section 1).
+   */
+  readonly isSwarm?: true;
+  /** The situation that a pass needs, and the first steps of a walk that aims at it. */
+  readonly aim?: { readonly situation: SituationId; readonly steps: readonly Partial<Lists>[] };
+  /** The faults whose effect a pass needs, if the test has them. */
+  readonly effects?: (allowed: Allowed) => readonly string[];
+}
+
+const times = <T>(count: number, value: T): readonly T[] => Array<T>(count).fill(value);
+
+const USUAL: Lists = {
+  way: [
+    ...times(8, "cut off" as const),
+    ...times(3, "paused and cut off" as const),
+    ...times(2, "cut off from one" as const),
+    ...times(2, "split from as many" as const),
+    ...(["killed", "paused", "cannot send", "cannot receive"] as const),
+  ],
+  away: ["one", "minority"],
+  lagMs: [15, 30, 60, 120, 170, 240],
+  isBusy: [false],
+  // A start costs as much processor time as several steps without one.
+  restarts: [...times(12, "none" as const), "one", "one", "all but one", "all"],
+  restartAs: ["restart", "power failure", "power failure", "graceful restart"],
+  hasAction: [false],
+  latency: [0, 0, ...Object.values(LATENCIES)],
+  absentWrites: [0, 1, 1, 3, 8],
+  until: [
+    ...times(3, ["write", "read", "messages after a silence", "messages after a write"] as const),
+    ["every key", "many writes"] as const,
+  ].flat(),
+  reads: [0, 6, 6],
+};
+
+/** A step that only does what its mix adds. */
+const PLAIN: Partial<Lists> = { restarts: ["none"], latency: [0], until: ["write"] };
+/** A node misses what the step writes. */
+const ABSENCE: Partial<Lists> = { ...PLAIN, way: ["cut off", "cut off", "killed"] };
+/** What only memory holds, or only the files, shows after a restart. */
+const RESTART_ALL: Partial<Lists> = { ...PLAIN, way: ["up"], restarts: ["all"] };
+const READ_BACK: Partial<Lists> = { ...PLAIN, way: ["up"], until: ["read-back"] };
+const BUSY: Partial<Lists> = {
+  isBusy: [true],
+  until: ["a moment"],
+  latency: [0, LATENCIES["slow links"]],
+};
+
+const hasOutages = ({ faults }: Allowed): boolean =>
+  faults.some((kind) => ["partition", "kill", "pause"].includes(kind));
+
+export const MIXES = {
+  // Elections and commits. It stops no process, and mostly cuts between two messages, so it tries
+  // the most orders of outages. Each absent node gets writes, so that the logs differ.
+  quick: {
+    share: 3,
+    isAllowed: ({ countsMessages, hasFailover }) => countsMessages && hasFailover,
+    steps: times(10, {
+      way: ["cut off"],
+      restarts: ["none"],
+      absentWrites: [1, 1, 3],
+      until: [
+        ...(["write", "read", "messages after a silence"] as const),
+        ...times(2, "messages after a write" as const),
+      ],
+    }),
+    isSwarm: true,
+    aim: { situation: "isolated-write", steps: [{ way: ["cut off"] }] },
+  },
+  // Restarts and leases.
+  usual: {
+    share: 2,
+    isAllowed: hasOutages,
+    steps: times(10, {}),
+    isSwarm: true,
+    aim: { situation: "isolated-read", steps: times(2, { way: ["cut off"], until: ["write"] }) },
+    effects: () => ["partition", "kill", "pause", "delay"],
+  },
+  // Races, reads at a lagging node, writes that are sent twice, and logs that are buffered.
+  busy: {
+    share: 2,
+    isAllowed: () => true,
+    steps: times(6, {
+      ...BUSY,
+      way: ["lagging", "lagging", "lagging", "answering late", "cut off", "killed", "up"],
+      away: ["one", "one", "one", "all but one"],
+      restarts: ["none", "none", "none", "none", "one", "all"],
+    }),
+    aim: { situation: "all-down", steps: [{ ...RESTART_ALL, restartAs: ["restart"] }] },
+  },
+  // Snapshots and compaction. The node that has caught up gets a chance to lead.
+  bulk: {
+    share: 1,
+    isAllowed: ({ hasRegisters }) => hasRegisters,
+    steps: [
+      { ...PLAIN, way: ["up"], absentWrites: [8] },
+      { ...ABSENCE, until: ["snapshot"] },
+      { ...ABSENCE, restarts: ["none", "none", "one"] },
+      ABSENCE,
+      READ_BACK,
+      RESTART_ALL,
+    ],
+    aim: { situation: "far-behind", steps: [{}, { way: ["cut off", "killed"] }] },
+  },
+  // Timers, and hints that expire.
+  long: {
+    share: 1,
+    isAllowed: hasOutages,
+    steps: times(3, {
+      ...PLAIN,
+      way: ["cut off", "cut off", "cut off", "cut off from one", "paused"],
+      until: ["timers"],
+      reads: [6],
+    }),
+    aim: { situation: "long-isolated-read", steps: times(2, { way: ["cut off"] }) },
+  },
+  // Encodings and limits, in messages, in a catch-up and in the files.
+  data: {
+    share: 0.5,
+    isAllowed: ({ hasEdgeCases }) => hasEdgeCases,
+    steps: [{ ...ABSENCE, until: ["unusual values"] }, ABSENCE, READ_BACK, RESTART_ALL],
+  },
+  // The order of writes and syncs.
+  disk: {
+    share: 1,
+    isAllowed: ({ faults }) => faults.includes(SLOW_DISK) || faults.includes(POWER_FAILURE),
+    steps: times(3, {
+      ...BUSY,
+      way: ["with slow disks", "up"],
+      away: ["all but one"],
+      restarts: ["all", "all", "all but one", "one"],
+      restartAs: ["power failure"],
+      latency: [0],
+    }),
+    isSwarm: true,
+    effects: () => [POWER_FAILURE, SLOW_DISK],
+  },
+  // What an action or an upgrade has done to the files shows only after a restart.
+  operations: {
+    share: 2,
+    isAllowed: ({ operations }) => operations.length > 0,
+    steps: [
+      ...times(8, { way: [...USUAL.way, ...times(8, "up" as const)], hasAction: [true, false] }),
+      RESTART_ALL,
+    ],
+    effects: ({ operations }) => operations,
+  },
+} satisfies { readonly [name: string]: Mix };
+
+export type MixName = keyof typeof MIXES;
+
+function findAllowed(input: PlanInput, cast = createCast(input, { leader: null })): Allowed {
+  const { nemesis, nodes, workload } = input.test;
+  const { support, tolerance } = input.database;
+  const { againstKillingAll, failover } = cast;
+  const has = (kind: string): boolean => nemesis.faults.includes(kind);
+  const hasPeers = nodes.length > 1;
+  // A node that keeps its data in memory must have caught up before another one is lost.
+  const mayRestart = againstKillingAll === undefined;
+
+  // A slow disk harms no correct store, so a test gets it unless the user has chosen the faults.
+  const [slowDisk] = WAYS["with slow disks"].faults({ away: nodes, present: [] }, 0);
+  const wantsSlowDisk = has("disk") || nemesis.omitted !== undefined;
+  const canSlowDisk =
+    explainUnsupported(support.faults, { fault: slowDisk! }) === null &&
+    !tolerance.withoutFaults?.includes("disk") &&
+    nemesis.params?.["disk.failures"]?.some((one) => one === "slow") !== false;
+
+  const operations = [...(support.faults.actions ?? []), ...(mayRestart ? ["upgrade"] : [])];
+  const faults = Object.entries({
+    partition: has("partition") && hasPeers && nemesis.partitions.includes("one"),
+    kill: has("kill") && mayRestart,
+    pause: has("pause") && hasPeers,
+    delay: has("delay") && hasPeers,
+    [SLOW_DISK]: has("kill") && mayRestart && wantsSlowDisk && canSlowDisk,
+    [POWER_FAILURE]: hasPowerFailures(input) && mayRestart,
+  }).flatMap(([kind, isAllowed]) => (isAllowed ? kind : []));
+
+  const hasRegisters = workload?.isBuiltIn === true && isRegister(workload);
+  return {
+    faults: [...faults, ...operations.filter(has)],
+    operations: operations.filter(has),
+    // To hold messages is to cut their links.
+    countsMessages: faults.includes("partition") && support.faults.countsMessages === true,
+    hasFailover: mayFailOver(failover),
+    hasRegisters,
+    hasEdgeCases: hasRegisters && support.hasEdgeCases === true,
+  };
+}
+
+/** Leaves out of some lists what the test does not allow. A list may become empty. */
+function restrict(lists: Lists, input: PlanInput, allowed: Allowed): Lists {
+  const { nodes, simulated, nemesis } = input.test;
+  const { writesUntilSnapshot = Infinity } = input.database.tolerance;
+  const allowsAll = (faults: Parameters<typeof listEffects>[0]): boolean =>
+    listEffects(faults).every((name) => allowed.faults.includes(name));
+
+  // A campaign draws settings, which may make snapshots frequent, and has the time for them.
+  const mayCompactEarly =
+    !simulated && (nemesis.random === true || writesUntilSnapshot <= MANY_WRITES);
+  const allowsEnd = (name: Step["until"]): boolean => {
+    const { countsMessages, needsRegisters } = ENDS[name];
+    if (name === "many writes") return mayCompactEarly;
+    if (name === "every key") return allowed.hasFailover;
+    return (!countsMessages || allowed.countsMessages) && (!needsRegisters || allowed.hasRegisters);
+  };
+
+  // Without power failures, a plain kill takes their place.
+  const restartAs = lists.restartAs
+    .map((name) => (allowsAll([RESTARTS[name](nodes)]) ? name : "restart"))
+    .filter((name) => allowsAll([RESTARTS[name](nodes)]));
+  return {
+    ...lists,
+    way: lists.way.filter((name) => {
+      const { nodesMin = 2, faults } = WAYS[name];
+      return nodes.length >= nodesMin && allowsAll(faults({ away: [], present: [] }, 0));
+    }),
+    restarts: lists.restarts.filter((group) => group === "none" || restartAs.length > 0),
+    restartAs,
+    latency: lists.latency.filter((share) => share === 0 || allowed.faults.includes("delay")),
+    until: lists.until.filter(allowsEnd),
+  };
+}
+
+/** A mix that a test allows, with what a pass needs from it. */
+export interface AllowedMix {
+  readonly name: MixName;
+  readonly share: number;
+  readonly situation?: SituationId;
+  readonly effects: readonly string[];
+}
+
+/** Lists the mixes that the definition and the test allow. */
+export function listMixes(input: PlanInput): readonly AllowedMix[] {
+  const allowed = findAllowed(input);
+  const canAim = (steps: readonly Partial<Lists>[]): boolean =>
+    steps.every((own) => {
+      const { way, restarts } = restrict({ ...USUAL, way: ["up"], ...own }, input, allowed);
+      return way.length > 0 && restarts.length > 0;
+    });
+
+  return Object.entries<Mix>(MIXES)
+    .filter(([, mix]) => mix.isAllowed(allowed))
+    .map(([name, { share, aim, effects }]) => ({
+      // The table above has no other keys.
+      name: name as MixName,
+      share,
+      situation: aim && canAim(aim.steps) ? aim.situation : undefined,
+      effects: effects?.(allowed).filter((kind) => allowed.faults.includes(kind)) ?? [],
+    }));
+}
+
+/** Which walk of a mix is drawn. */
+export interface WalkRequest {
+  readonly mix: MixName;
+  readonly number: number;
+  /** Whether the walk begins with the steps that bring about the situation of its mix. */
+  readonly isAimed?: boolean;
+  /** A fault that the walk must have. It is one of the `effects` of the mix. */
+  readonly effect?: string;
+}
+
+/** A walk lacks a certain fault of its mix in at most nine of ten draws. */
+const ATTEMPTS_MAX = 500;
+
+/** Draws a walk. The same test, seed and request give the same steps. */
+export function drawWalk(input: PlanInput, cast: Cast, request: WalkRequest): Trial {
+  const { mix, number, isAimed, effect } = request;
+  const { steps: rows, aim, isSwarm }: Mix = MIXES[mix];
+  const allowed = findAllowed(input, cast);
+  const lists = rows.map((row, i) =>
+    restrict({ ...USUAL, ...row, ...(isAimed && aim?.steps[i]) }, input, allowed),
+  );
+
+  for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
+    const pick = createDraw(input.test.seed, number, `${mix} walk ${attempt}`);
+    const steps: Step[] = [];
+    for (const [i, own] of lists.entries()) {
+      const choose: Choose = (name, values) => {
+        const count = pickOne([1, 2, 4], pick(`some/${name}`));
+        const place = Math.floor(count * pick(`${i}/${name}`));
+        return pickOne(values, pick(isSwarm ? `some/${name}/${place}` : `${i}/${name}`));
+      };
+      steps.push(drawStep(own, { input, allowed, choose, earlier: steps, pick }));
+    }
+
+    const all = allowed.faults.includes("upgrade") ? addUpgrades(steps, input, pick) : steps;
+    const walk = buildWalk(input, { holdMs: cast.holdMs, steps: all }, cast);
+    const faults = walk.actions.flatMap((one) => (one.kind === "inject" ? one.fault : []));
+    const effects = listEffects(faults);
+    // Without root, syncs are followed only in a trial that has nothing but power failures.
+    const isMixed = effect === POWER_FAILURE && effects.length > 1;
+    if (effect === undefined || (effects.includes(effect) && !isMixed)) return walk;
+  }
+  throw new Error(`no walk of the mix ${mix} has the fault ${effect}`);
+}
+
+type Choose = <T>(name: keyof Lists, values: readonly T[]) => T;
+
+interface StepContext {
+  readonly input: PlanInput;
+  readonly allowed: Allowed;
+  readonly earlier: readonly Step[];
+  readonly choose: Choose;
+  readonly pick: LabelledDraw;
+}
+
+function drawStep(lists: Lists, { input, allowed, earlier, choose, pick }: StepContext): Step {
+  const { nodes } = input.test;
+  const { actions = [], undoable = [] } = input.database.support.faults;
+  const draw = <Name extends keyof Lists>(name: Name, neutral: Lists[Name][number]) =>
+    choose<Lists[Name][number]>(name, lists[name].length > 0 ? lists[name] : [neutral]);
+  const drawFree = (label: string): number => pick(`${earlier.length}/${label}`);
+
+  const minority = Math.max(1, nodes.length - majorityOf(nodes.length));
+  const allButOne = Math.max(1, nodes.length - 1);
+  const sizes = { none: 0, one: 1, minority, "all but one": allButOne, all: nodes.length };
+
+  const way = draw("way", "up");
+  const until = WAYS[way].needsWrite ? "write" : draw("until", "write");
+  const count = way === "split from as many" ? nodes.length >> 1 : sizes[draw("away", "one")];
+
+  // Taking the same node away again would change nothing, so such a step gets other nodes. A
+  // read-back asks the node that has missed the most.
+  const drawn = shuffle(nodes, pick, `${earlier.length}/nodes`);
+  const behind = until === "read-back" && earlier.find((one) => one.until !== "write")?.away[0];
+  let ordered = drawn[0] === earlier.at(-1)?.away[0] ? drawn.toReversed() : drawn;
+  if (behind) ordered = [behind, ...drawn.filter((node) => node !== behind)];
+  const away = ordered.slice(0, behind ? 1 : count);
+
+  // An action with an undo may cost its node, so it goes to one that is away anyway.
+  const names = actions.filter((name) => allowed.operations.includes(name));
+  const name = names.length > 0 && draw("hasAction", false) && pickOne(names, drawFree("name"));
+  const action = name && {
+    name,
+    node: pickOne(undoable.includes(name) ? away : nodes, drawFree("node")),
+    when: pickOne(MOMENTS, drawFree("when")),
+  };
+
+  const restarted = shuffle(nodes, pick, `${earlier.length}/restarted`);
+  return {
+    way,
+    away,
+    present: nodes.length === 1 ? nodes : ordered.slice(away.length),
+    lagMs: way === "lagging" ? draw("lagMs", 0) : undefined,
+    isBusy: draw("isBusy", false),
+    restarts: restarted.slice(0, sizes[draw("restarts", "none")]).toSorted(),
+    restartAs: draw("restartAs", "restart"),
+    action: action || undefined,
+    latency: draw("latency", 0),
+    absentWrites: draw("absentWrites", 0),
+    until,
+    messages: pickOne([1, 2, 2, 3, 4], drawFree("messages")) * minority,
+    // While messages are held, no read could be answered.
+    reads: ENDS[until].countsMessages ? 0 : draw("reads", 0),
+  };
+}
+
+/** Upgrades each node in a step of its own. The first one may go back before the others follow. */
+function addUpgrades(
+  steps: readonly Step[],
+  { test, database }: PlanInput,
+  pick: LabelledDraw,
+): readonly Step[] {
+  const upgrades = shuffle(test.nodes, pick, "order").map(
+    (node) => ({ restartAs: "upgrade", restarts: [node] }) as const,
+  );
+  const goesBack = database.support.faults.allowsDowngrade === true && pick("back") < 0.5;
+  const first = upgrades[0]!;
+  const changes = goesBack
+    ? [first, { ...first, restartAs: "downgrade" } as const, ...upgrades]
+    : upgrades;
+
+  // The last step stays as it is, since it may restart the upgraded cluster.
+  const places = shuffle([...steps.keys()].slice(0, -1), pick, "places")
+    .slice(0, changes.length)
+    .toSorted((a, b) => a - b);
+  return steps.map((step, i) => ({ ...step, ...changes[places.indexOf(i)] }));
+}
+
+/**
+ * The walk that keeps each node away until the others serve every key. It is the evidence of a
+ * takeover, and the time that it measures becomes the wait of all later walks. In a new cluster,
+ * followers may not be able to vote yet, so with `isRepeated` the cluster first gets some time.
+ *
+ * Returns null if the definition says that there is no failover, or no fault takes a node away.
+ */
+export function buildTakeovers(input: PlanInput, cast: Cast, isRepeated = false): Trial | null {
+  const { nodes } = input.test;
+  const { faults, hasFailover } = findAllowed(input);
+
+  // A node that is only cut off still answers a client that follows redirects by itself, and its
+  // answers then pass for those of the other nodes. So an unknown failover is measured with pauses.
+  const mustSilence = cast.failover === undefined && cast.canPause && faults.includes("partition");
+  const ways = { paused: "pause", killed: "kill", "cut off": "partition" } as const;
+  const way = (["paused", "killed", "cut off"] as const).find(
+    (name) => faults.includes(ways[name]) || (name === "paused" && mustSilence),
+  );
+  if (way === undefined || nodes.length < 2 || !hasFailover) return null;
+
+  const steps = nodes.map((node): Step => {
+    const sides = { away: [node], present: nodes.filter((other) => other !== node) };
+    const counts = { latency: 0, absentWrites: 0, messages: 0, reads: 0 };
+    return { ...sides, ...counts, way, restarts: [], until: "takeover" };
+  });
+  const rest = isRepeated ? [{ ...steps[0]!, way: "up", until: "timers" } as const] : [];
+  const walk = buildWalk(input, { holdMs: cast.holdMs, steps: [...rest, ...steps] }, cast);
+  return { ...walk, measuresFailover: true, aims: ["all-served"] };
+}

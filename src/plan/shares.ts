@@ -1,0 +1,201 @@
+/**
+ * The shares of a search: the kinds of trials among which it divides the time of its clusters. Pure.
+ *
+ * Nearly all are the mixes of walks. One more measures the takeovers, and one has the faults and
+ * workloads that no step can have.
+ */
+
+import { invalidValue } from "../../checker/base/text.js";
+import { WALK } from "../../checker/run/run-record.js";
+import type { SituationId } from "../../checker/run/situations.js";
+import { isRegister } from "../core/test-spec.js";
+import {
+  type Action,
+  findNeeds,
+  type Measured,
+  type Plan,
+  POWER_FAILURE,
+  SLOW_DISK,
+  type Trial,
+} from "../core/trial.js";
+import { awaitWrites, type Cast, createCast, type PlanInput } from "./cast.js";
+import {
+  describeDraws,
+  drawOverlappingFaults,
+  drawSingleFault,
+  findDrawnNeeds,
+  hasSettings,
+} from "./drawn-faults.js";
+import { buildTakeovers, drawWalk, listMixes, MIXES, type WalkRequest } from "./mixes.js";
+import { upgradeEachNode } from "./named-trials.js";
+import { createNumbering } from "./written-plan.js";
+
+/** Which trial of a share is drawn. */
+export interface TrialRequest extends Omit<WalkRequest, "mix"> {
+  /** Whether this trial has run before, and left its cluster without a verdict. */
+  readonly isRepeated?: boolean;
+}
+
+export interface Share {
+  readonly name: string;
+  /** Its part of the clusters' time, compared with the others. With 0 it runs only what a pass needs. */
+  readonly share: number;
+  /** The situation that a pass needs from it. */
+  readonly situation?: SituationId;
+  /** The faults whose effect a pass needs, as `listEffects` names them. Its trials can have them. */
+  readonly effects: readonly string[];
+  readonly draw: (cast: Cast, request: TrialRequest) => Trial;
+}
+
+export const TAKEOVERS = "takeovers";
+export const LOAD = "load";
+const SHARE_NAMES = [TAKEOVERS, ...Object.keys(MIXES), LOAD];
+const EXCLUSION = "not ";
+
+/** Whether these values of `trials` ask for a search, and not for named trials. */
+export const namesSearch = (names: readonly string[]): boolean =>
+  names.every((name) => name.startsWith(EXCLUSION) || ["all", WALK, ...SHARE_NAMES].includes(name));
+
+/** Lists the shares that the definition allows, and that `trials` of the test selects. */
+export function listShares(input: PlanInput): readonly Share[] {
+  const mixes = listMixes(input).map(
+    (mix): Share => ({
+      ...mix,
+      draw: (cast, request) => drawWalk(input, cast, { ...request, mix: mix.name }),
+    }),
+  );
+  const takeovers: Share = {
+    name: TAKEOVERS,
+    share: 0,
+    situation: "all-served",
+    effects: [],
+    draw: (cast, { isRepeated }) => buildTakeovers(input, cast, isRepeated)!,
+  };
+  const hasTakeovers = buildTakeovers(input, createCast(input, { leader: null })) !== null;
+  const ofSteps = mixes.flatMap(({ effects }) => effects);
+  const all = [...(hasTakeovers ? [takeovers] : []), ...mixes, ...shareLoad(input, ofSteps)];
+
+  const { trials: names = [] } = input.test.nemesis;
+  const wanted = names.filter((name) => !name.startsWith(EXCLUSION));
+  const isWanted = ({ name }: Share): boolean =>
+    wanted.length === 0 ||
+    wanted.some((one) => one === name || one === "all" || (one === WALK && name !== LOAD));
+  return all.filter((share) => isWanted(share) && !names.includes(EXCLUSION + share.name));
+}
+
+/** The faults of a kind that have a name of their own, with the word of a setting that draws them. */
+const VARIANTS: { readonly [kind: string]: readonly [name: string, param: string, word: string] } =
+  {
+    damage: [POWER_FAILURE, "damage.kinds", "lose-unsynced"],
+    disk: [SLOW_DISK, "disk.failures", "slow"],
+  };
+
+/** For each name that `listEffects` gives to the faults of the test: a test that draws only those. */
+function listVariants(input: PlanInput): ReadonlyMap<string, PlanInput> {
+  const { nemesis } = input.test;
+  const narrow = (kind: string, own = {}): PlanInput => {
+    const params = { ...nemesis.params, ...own };
+    return { ...input, test: { ...input.test, nemesis: { ...nemesis, faults: [kind], params } } };
+  };
+
+  const entries = nemesis.faults.flatMap((kind): (readonly [string, PlanInput])[] => {
+    if (VARIANTS[kind] === undefined) return [[kind, narrow(kind)]];
+
+    const [name, param, word] = VARIANTS[kind];
+    const words = describeDraws(input).params?.[param]?.map(String) ?? [word];
+    const others = words.filter((one) => one !== word);
+    return [
+      ...(words.includes(word) ? [[name, narrow(kind, { [param]: [word] })] as const] : []),
+      ...(others.length > 0 ? [[kind, narrow(kind, { [param]: others })] as const] : []),
+    ];
+  });
+  return new Map(entries);
+}
+
+/**
+ * Single faults under a steady load, each followed by a recovery. A database must recover from a wipe
+ * or a damaged file before it can survive the next outage, so no step of a walk has those. And only
+ * registers have single requests that are made for walks, so other workloads get all faults here too.
+ */
+function shareLoad(input: PlanInput, ofSteps: readonly string[]): readonly Share[] {
+  const { workload = {}, nemesis, nodes } = input.test;
+  const hasRegisters = workload.isBuiltIn === true && isRegister(workload);
+  const variants = listVariants(input);
+  const effects = [...variants.keys()].filter((name) => !ofSteps.includes(name));
+  const kinds = [...variants]
+    .filter(([name]) => effects.includes(name) || !hasRegisters || hasSettings(input, name))
+    .flatMap(([, variant]) => variant.test.nemesis.faults);
+  if (hasRegisters && kinds.length === 0) return [];
+
+  // No rate has been measured, so the clients send few requests, or each waits for its answer. Only
+  // leases need the rate of the test.
+  const requests = hasRegisters ? "few" : "max";
+  const load: Action = { kind: "load", load: nemesis.leaseMs === undefined ? { requests } : {} };
+
+  const drawFaults = (cast: Cast, { number: turn, effect }: TrialRequest): Trial => {
+    if (kinds.includes("upgrade")) {
+      return upgradeEachNode(cast, { nodes, mayKill: false, mayGoBack: false });
+    }
+    if (effect === undefined) {
+      const own = { ...nemesis, faults: [...new Set(kinds)] };
+      return drawOverlappingFaults({ ...input, test: { ...input.test, nemesis: own } }, cast, turn);
+    }
+    const variant = variants.get(effect)!;
+    const trial = drawSingleFault(variant, variant.test.nemesis.faults[0]!, {
+      forMs: cast.holdMs,
+      turn,
+    });
+    return { ...trial, actions: [awaitWrites(1), ...trial.actions] };
+  };
+  const draw: Share["draw"] = (cast, request) => {
+    const trial = drawFaults(cast, request);
+    return { ...trial, actions: [load, ...trial.actions] };
+  };
+  return [{ name: LOAD, share: hasRegisters ? 1 : 4, effects, draw }];
+}
+
+/** Draws a trial of a share. Only one that aims at the situation of the share is checked for it. */
+export function drawTrial(
+  input: PlanInput,
+  share: Share,
+  { failover, ...request }: TrialRequest & Pick<Measured, "failover">,
+): Trial {
+  const trial = share.draw(createCast(input, { leader: null, failover }), request);
+  return request.isAimed && share.situation ? { ...trial, aims: [share.situation] } : trial;
+}
+
+/**
+ * The plan of one cluster of a search, which gets its trials from the pool. Without a pool, it has one
+ * trial of each share. What is wrong with `trials` is added to `problems`.
+ */
+export function createSearchPlan(input: PlanInput, problems: string[]): Plan {
+  const { trials: names = [], faults } = input.test.nemesis;
+  const shares = listShares(input);
+
+  const expected = `expected "not" and one of ${SHARE_NAMES.join(", ")}; to leave out a fault, list it under withoutFaults in the definition`;
+  for (const name of names.filter((one) => one.startsWith(EXCLUSION))) {
+    const isKnown = SHARE_NAMES.includes(name.slice(EXCLUSION.length));
+    if (!isKnown) problems.push(invalidValue("--trials", name, expected));
+  }
+  if (shares.length === 0) {
+    problems.push(`--trials ${names.join()} leaves no trial that this database and test allow`);
+  }
+
+  const hasSlowDisks = shares.some(({ effects }) => effects.includes(SLOW_DISK));
+  const drawn = findDrawnNeeds(input, hasSlowDisks ? [...faults, "disk"] : faults);
+  return {
+    kind: "search",
+    known: [],
+    needs: {
+      ...findNeeds([], { ...drawn, isRelayed: input.test.nodes.length > 1 }),
+      isPlain: !shares.some(({ name }) => name === "data"),
+    },
+    async *trials() {
+      const number = createNumbering();
+      for (const share of shares) {
+        yield number(drawTrial(input, share, { number: 0, isAimed: true }));
+      }
+      return [];
+    },
+  };
+}

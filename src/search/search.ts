@@ -1,0 +1,327 @@
+/**
+ * The search of a gate: a pool of clusters, each of which runs one trial after the other.
+ *
+ * This file only keeps the records and the time. `next-job.ts` decides what runs, and `evidence.ts`
+ * what that proves.
+ */
+
+import { rmSync } from "node:fs";
+import type { Subject } from "../config/further-tests.js";
+import { completeObserver, type RunObserver } from "../core/observer.js";
+import type { ResolvedTest } from "../core/resolved-test.js";
+import type { PickTrial, TrialReport } from "../core/trial.js";
+import { UsageError } from "../core/usage-error.js";
+import type { RunControls } from "../harness/run-controls.js";
+import { describeRunError } from "../harness/worker.js";
+import { drawTrial, listShares, type Share } from "../plan/shares.js";
+import type { FinishedRun } from "../run/result.js";
+import { excuse, judgeSearch, listLacks, nameLack, type SearchShare } from "./evidence.js";
+import { chooseJob, isNeeded } from "./next-job.js";
+import { type PoolOptions, runPool, type Slot } from "./pool.js";
+import { type Job, listClusterRecords, listTrialRecords, type SearchRecord } from "./records.js";
+import { summarizeRun } from "./summary.js";
+
+export interface SubjectShare extends SearchShare {
+  readonly resolved: ResolvedTest;
+  readonly own: Share;
+}
+
+/** The shares of all subjects, under names that are unique. */
+export const joinShares = (subjects: readonly Subject[]): readonly SubjectShare[] =>
+  subjects.flatMap(({ prefix, resolved, weight }, index) =>
+    listShares(resolved).map((own) => ({
+      name: prefix + own.name,
+      subject: String(index),
+      share: weight * own.share,
+      // Such a database draws its own faults, and need not feel them.
+      effects: resolved.database.writeSchedule ? [] : own.effects,
+      resolved,
+      own,
+    })),
+  );
+
+export interface SearchProgress {
+  readonly trials: number;
+  readonly clusters: number;
+  /** For how much longer the clusters draw trials. */
+  readonly leftMs: number;
+  /** What a pass still lacks. */
+  readonly missing: readonly string[];
+}
+
+export interface SearchOptions extends Pick<PoolOptions<Job>, "jobs" | "out" | "signal"> {
+  readonly shares: readonly SubjectShare[];
+  /** For so long the clusters draw trials. Afterwards only what a pass lacks goes on. */
+  readonly forMs: number;
+  /** Whether the first violation stops all clusters. */
+  readonly failFast: boolean;
+  /** Runs a test on a new cluster. */
+  readonly runCluster: (test: ResolvedTest, controls: RunControls) => Promise<FinishedRun>;
+  readonly observer: Partial<RunObserver>;
+  readonly onRecord: (record: SearchRecord) => void;
+  readonly onProgress: (progress: SearchProgress) => void;
+}
+
+/**
+ * Runs a search until its time is over and nothing that a pass lacks can be tried any more. Resolves
+ * with its records, for `judgeSearch`.
+ *
+ * @throws UsageError if a mistake, such as a wrong definition, has left it without a verdict
+ */
+export async function runSearch(options: SearchOptions): Promise<readonly SearchRecord[]> {
+  const search = new Search(options);
+  const ticks = setInterval(() => search.tick(), TICK_MS);
+  await runPool({
+    ...options,
+    onWarning: completeObserver(options.observer).warning,
+    take: () => search.choose(null),
+    run: (job, slot) => search.runCluster(job, slot),
+  }).finally(() => clearInterval(ticks));
+
+  const { records, mistake } = search;
+  const { status, deciding } = judgeSearch(options.shares, records);
+  const isToBlame = deciding.some((one) => one.isMistake) || listTrialRecords(records).length === 0;
+  if (mistake !== null && status === "unknown" && isToBlame) throw mistake;
+  return records;
+}
+
+const TICK_MS = 1000;
+/**
+ * With `failFast`, a cluster has this long after its proof to read back, which shows whether a write
+ * is lost for good. The test then ends within five seconds, with its report.
+ */
+const AFTER_PROOF_MS = 3000;
+/**
+ * A cluster is replaced at this age. No trial deletes its data, so an older one could fill its disk,
+ * and the database would be blamed for the outage.
+ */
+const AGE_MAX_MS = 5 * 60_000;
+/** Of the clusters that have ended in the same way, so many keep their folders. */
+const FOLDERS_MAX = 4;
+
+interface Cluster {
+  readonly number: number;
+  readonly share: SubjectShare;
+  readonly startedMs: number;
+  readonly stop: AbortController;
+  /** The job that it runs, or starts for. Null if it is about to end. */
+  job: Job | null;
+  /** When that job began. Null while the cluster starts. */
+  jobBeganMs: number | null;
+  neighbours: number;
+}
+
+class Search {
+  readonly records: SearchRecord[] = [];
+  /** The first error that says what the user has got wrong. */
+  mistake: UsageError | null = null;
+  readonly #options: SearchOptions;
+  readonly #endMs: number;
+  readonly #clusters = new Set<Cluster>();
+  #started = 0;
+  /** How long the latest cluster took until its first trial. */
+  #startMs = 0;
+  /** The cluster that writes a report even if it finds nothing. */
+  #reporter: Cluster | null = null;
+  #hasViolation = false;
+
+  constructor(options: SearchOptions) {
+    this.#options = options;
+    this.#endMs = performance.now() + options.forMs;
+  }
+
+  get #leftMs(): number {
+    return Math.max(0, Math.floor(this.#endMs - performance.now()));
+  }
+
+  /** The next job of a cluster, or for a new one. */
+  choose(cluster: Cluster | null): Job | null {
+    const { shares, failFast } = this.#options;
+    // A database that was already running stays as broken as it is.
+    const canGoOn = !failFast && shares[0]!.resolved.test.database.isAttached !== true;
+    if (this.#hasViolation && !canGoOn) return null;
+
+    const nowMs = performance.now();
+    const others = [...this.#clusters].filter((one) => one !== cluster);
+    // A cluster that is still starting has no claim to its job, if one that is ready can do it.
+    const working = others.filter(
+      (one) => one.jobBeganMs !== null || one.share.subject !== cluster?.share.subject,
+    );
+    return chooseJob({
+      shares,
+      records: this.records,
+      running: working.flatMap(({ job, jobBeganMs }) =>
+        job === null ? [] : { job, tookMs: nowMs - (jobBeganMs ?? nowMs) },
+      ),
+      others: others.length,
+      // A new cluster must have time to start, and as much again to be worth that.
+      leftMs: this.#leftMs - (cluster === null ? 2 * this.#startMs : 0),
+      subject: cluster?.share.subject ?? null,
+      isFirst: cluster?.jobBeganMs === null,
+    });
+  }
+
+  /** Stops the clusters that have started in vain, and reports the progress. */
+  tick(): void {
+    const { shares, onProgress } = this.#options;
+    for (const cluster of this.#clusters) {
+      if (cluster.jobBeganMs === null && this.choose(cluster) === null) cluster.stop.abort();
+    }
+
+    const lacks = listLacks(shares, this.records).filter((lack) => excuse(lack) === null);
+    onProgress({
+      trials: listTrialRecords(this.records).length,
+      clusters: this.#clusters.size,
+      leftMs: this.#leftMs,
+      missing: [...new Set(lacks.map(nameLack))],
+    });
+  }
+
+  async runCluster(job: Job, slot: Slot): Promise<void> {
+    const { runCluster, observer, failFast } = this.#options;
+    const cluster: Cluster = {
+      number: this.#started++,
+      share: this.#findShare(job),
+      startedMs: performance.now(),
+      stop: new AbortController(),
+      job,
+      jobBeganMs: null,
+      neighbours: 0,
+    };
+    this.#clusters.add(cluster);
+    for (const one of this.#clusters) {
+      one.neighbours = Math.max(one.neighbours, this.#clusters.size - 1);
+    }
+    this.#reporter ??= cluster;
+
+    // The seed of a cluster draws its requests, and in a simulation its timing.
+    const { resolved } = cluster.share;
+    const seed = (resolved.test.seed + cluster.number) % 2 ** 32;
+    const signal = AbortSignal.any([cluster.stop.signal, slot.signal]);
+    const outcome = await runCluster(
+      { ...resolved, test: { ...resolved.test, seed } },
+      {
+        signal,
+        failFast,
+        isAdditional: this.#reporter !== cluster,
+        pickTrial: async (ended) => this.#pick(cluster, slot, ended),
+        observer: {
+          ...completeObserver(observer),
+          waiting: slot.park,
+          lateness: slot.reportLag,
+          violation: (text) => this.#announce(cluster, text),
+        },
+      },
+    ).catch((error: unknown) => ({ error }));
+
+    this.#clusters.delete(cluster);
+    this.#endCluster(cluster, outcome, signal.aborted);
+  }
+
+  #findShare(job: Job): SubjectShare {
+    return this.#options.shares.find(({ name }) => name === job.share)!;
+  }
+
+  /** Records the trial that a cluster has ended, and gives it the next one. */
+  #pick(cluster: Cluster, slot: Slot, ended: TrialReport | null): Awaited<ReturnType<PickTrial>> {
+    const nowMs = performance.now();
+    if (ended === null) {
+      this.#startMs = nowMs - cluster.startedMs;
+      cluster.job = this.choose(cluster);
+      if (cluster.job === null) cluster.stop.abort();
+    } else {
+      this.#endTrial(cluster, ended);
+      const mustEnd = ended.isLast || nowMs - cluster.startedMs > AGE_MAX_MS || slot.isSurplus();
+      const next = mustEnd ? null : this.choose(cluster);
+      cluster.job = next && this.#findShare(next).subject === cluster.share.subject ? next : null;
+    }
+
+    const { job } = cluster;
+    if (job === null) return null;
+
+    cluster.jobBeganMs = nowMs;
+    const { resolved, own } = this.#findShare(job);
+    const failover = listTrialRecords(this.records).findLast(
+      (one) => one.failover?.state === "known",
+    )?.failover;
+    const trial = drawTrial(resolved, own, { ...job, failover });
+    // The limit of a simulated trial would be in virtual time.
+    const isWhole = isNeeded(job) || resolved.test.simulated === true;
+    return {
+      trial: isWhole ? trial : { ...trial, limitMs: Math.max(TICK_MS, this.#leftMs) },
+      failover,
+    };
+  }
+
+  #endTrial({ number, job, jobBeganMs }: Cluster, { isLast: _, ...report }: TrialReport): void {
+    const tookMs = Math.round(performance.now() - jobBeganMs!);
+    this.#record({ kind: "trial", cluster: number, ...job!, ...report, tookMs });
+  }
+
+  #endCluster(
+    cluster: Cluster,
+    outcome: FinishedRun | { error: unknown },
+    wasStopped: boolean,
+  ): void {
+    const { number, neighbours, job, jobBeganMs } = cluster;
+    const run = "error" in outcome ? null : outcome;
+    const status = run?.verdict.status ?? "unknown";
+    if (status !== "valid" && this.#reporter === cluster) this.#reporter = null;
+
+    // A cluster that the search has stopped proves nothing, unless it has found a violation. What an
+    // interrupted one has recorded stays for the user.
+    const isInterrupted = this.#options.signal?.aborted === true;
+    if (wasStopped && status !== "invalid" && !(isInterrupted && run !== null)) {
+      if (run !== null) rmSync(run.dir, { recursive: true, force: true });
+      return;
+    }
+    if (job !== null && jobBeganMs !== null) {
+      this.#endTrial(cluster, { effects: [], isWhole: false, isLast: true });
+    }
+
+    const record = { kind: "cluster", cluster: number, neighbours, status } as const;
+    if ("error" in outcome) {
+      const isMistake = outcome.error instanceof UsageError;
+      if (outcome.error instanceof UsageError) this.mistake ??= outcome.error;
+      const because = describeRunError(outcome.error);
+      this.#record({ ...record, because, isMistake });
+      return;
+    }
+
+    const summary = summarizeRun(outcome);
+    const alike = listClusterRecords(this.records).filter(
+      (one) => one.summary?.outline.title === summary.outline.title && one.summary.dir !== null,
+    );
+    const isKept = alike.length < FOLDERS_MAX || this.#reporter === cluster || summary.logged;
+    if (!isKept) rmSync(outcome.dir, { recursive: true, force: true });
+    const { because } = outcome.verdict;
+    this.#record({ ...record, because, summary: isKept ? summary : { ...summary, dir: null } });
+    if (status === "invalid") this.#stopAfterViolation(null);
+  }
+
+  #record(record: SearchRecord): void {
+    this.records.push(record);
+    this.#options.onRecord(record);
+    if (record.kind === "cluster" && record.status === "unknown" && record.neighbours > 0) {
+      const { isMistake, because } = record;
+      const note = `A cluster that ran beside others has no verdict: ${because}`;
+      if (!isMistake && !this.#options.signal?.aborted) this.#options.observer.note?.(note);
+    }
+  }
+
+  /** Passes on the first violation. */
+  #announce(finder: Cluster, text: string): void {
+    if (!this.#hasViolation) this.#options.observer.violation?.(text);
+    this.#stopAfterViolation(finder);
+  }
+
+  /** With `failFast`, the other clusters make room for the one that has found the first violation. */
+  #stopAfterViolation(finder: Cluster | null): void {
+    if (this.#hasViolation) return;
+
+    this.#hasViolation = true;
+    if (!this.#options.failFast) return;
+    for (const other of this.#clusters) if (other !== finder) other.stop.abort();
+    setTimeout(() => finder?.stop.abort(), AFTER_PROOF_MS).unref();
+  }
+}

@@ -1,0 +1,147 @@
+/** What a search keeps of each run, and how it tells several runs as one. Pure. */
+
+import { sumBy, uniqBy } from "es-toolkit";
+import { addTo } from "../../checker/base/lists.js";
+import { findDetails } from "../../checker/checks.js";
+import { sumReached } from "../../checker/run/situations.js";
+import { describeOutcomes, type Outcomes } from "../../checker/run/tested.js";
+import type { Validity } from "../../checker/verdict.js";
+import { judgeWithoutLimits } from "../check/limits.js";
+import { chooseCommand } from "../core/test-spec.js";
+import { formatFindings, formatTrialTable } from "../diagnosis/diagnosis-text.js";
+import { capitalize, escapeInvisible } from "../diagnosis/format.js";
+import { describeLogged, type Outline, outlineVerdict } from "../diagnosis/outline.js";
+import { joinScorecards, type Scorecard } from "../diagnosis/scorecard.js";
+import { joinTables, type TrialTable } from "../diagnosis/trial-table.js";
+import type { FinishedRun } from "../run/result.js";
+
+/** A defect that a run has shown. */
+interface Finding {
+  /** Findings of the same name are taken for one defect. */
+  readonly name: string;
+  readonly title: string;
+  /** Its story or its picture. */
+  readonly lines: readonly string[];
+  readonly hasStory: boolean;
+}
+
+/** One run, as plain data. */
+export interface RunSummary {
+  /** Its folder, or null if that was not kept. */
+  readonly dir: string | null;
+  /** The command that repeats it. */
+  readonly command: string;
+  readonly workload: string;
+  /** The verdict without the limits, which a busy machine can miss. */
+  readonly proven: Validity;
+  readonly outline: Outline;
+  readonly findings: readonly Finding[];
+  readonly table: TrialTable | null;
+  readonly outcomes?: Outcomes;
+  /** The failure that a node has logged, if one has. */
+  readonly logged: string | null;
+}
+
+/** The width of the lines of a finding. */
+const FINDING_COLUMNS = 87;
+
+export function summarizeRun(run: FinishedRun): RunSummary {
+  const { dir, config, verdict, violations, table } = run;
+  const proven = judgeWithoutLimits(verdict);
+  return {
+    dir,
+    command: chooseCommand(config, proven),
+    workload: config.workload.name,
+    proven,
+    outline: outlineVerdict(run),
+    findings: violations.map((one) => ({
+      name: one.symptom ?? one.violation.pattern,
+      title: one.violation.title,
+      lines: formatFindings([one], FINDING_COLUMNS),
+      hasStory: one.story !== undefined,
+    })),
+    table,
+    outcomes: findDetails(verdict.verdicts, "tested")?.outcomes,
+    logged: describeLogged(verdict),
+  };
+}
+
+/**
+ * Tells several runs as one. `deciding` are those on which the verdict rests, and there is at least
+ * one. A defect that several of them have found is described once.
+ */
+export function joinRuns(all: readonly RunSummary[], deciding: readonly RunSummary[]) {
+  // A violation in a walk comes first, because it has a story and can be shrunk.
+  const rank = ({ dir, findings }: RunSummary): number =>
+    2 * Number(dir !== null) + Number(findings[0]?.hasStory === true);
+  const sorted = deciding.toSorted((a, b) => rank(b) - rank(a));
+  const { dir, command, proven, outline } = sorted[0]!;
+
+  const findings = uniqBy(
+    sorted.flatMap((run) => run.findings),
+    ({ name }) => name,
+  );
+  const table = joinTables(all.map((run) => run.table));
+  const expected = [...new Set(sorted.flatMap((run) => run.outline.expected))];
+  const title = findings.map((one) => one.title).join("; ") || expected.join(", ");
+  return {
+    dir,
+    command,
+    verdict: proven,
+    hasStory: findings[0]?.hasStory === true,
+    otherDirs: all.flatMap((run) => (run.dir === dir ? [] : (run.dir ?? []))),
+    details: [
+      ...findings.flatMap((one, i) => [
+        `${i + 1}. ${escapeInvisible(capitalize(one.title))}`,
+        ...one.lines.map((line) => line && `   ${line}`),
+      ]),
+      ...formatTrialTable(findings.length > 0 ? keepFailedTrials(table) : table),
+    ],
+    logged: [...new Set(all.flatMap(({ logged }) => logged ?? []))],
+    outline: {
+      ...outline,
+      title: outline.reason === "" ? title : outline.title,
+      expected,
+      reached: sumReached(all.map((run) => run.outline.reached)),
+      scorecard: joinWorkloads(all),
+      untested: sorted.flatMap((run) => run.outline.untested),
+      outcomes: sumOutcomes(all),
+    },
+  };
+}
+
+/** Each workload has its own rows. Those of all but the first begin with its name. */
+function joinWorkloads(runs: readonly RunSummary[]): Scorecard {
+  const byWorkload = new Map<string, Scorecard[]>();
+  for (const { workload, outline } of runs) addTo(byWorkload, workload, outline.scorecard);
+
+  return [...byWorkload].flatMap(([workload, scorecards], i) =>
+    joinScorecards(scorecards).flatMap((row) => {
+      if (i === 0) return row;
+      return row.isExpected ? { ...row, name: `${workload}: ${row.name}` } : [];
+    }),
+  );
+}
+
+/** Empty if any run has not counted its operations. */
+function sumOutcomes(runs: readonly RunSummary[]): string {
+  if (runs.some(({ outcomes }) => outcomes === undefined)) return "";
+
+  const sum = (kind: keyof Outcomes): number => sumBy(runs, ({ outcomes }) => outcomes![kind]);
+  return describeOutcomes({
+    ok: sum("ok"),
+    rejected: sum("rejected"),
+    fail: sum("fail"),
+    info: sum("info"),
+  });
+}
+
+/** Returns null if no trial is to blame, as when a limit of the whole run was missed. */
+function keepFailedTrials(table: TrialTable | null): TrialTable | null {
+  if (table === null) return null;
+
+  const rows = table.rows.filter(({ cells }) =>
+    cells.some(({ status }, i) => status === "invalid" && table.columns[i]!.isRequired),
+  );
+  return rows.length === 0 ? null : { ...table, rows };
+}

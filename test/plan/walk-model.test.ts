@@ -1,0 +1,155 @@
+/** The actions of generated walks, held against a plain model of what their steps say. */
+
+import * as fc from "fast-check";
+import { beforeAll, expect, test } from "vitest";
+import type { Fault } from "../../nemesis/fault.js";
+import type { ResolvedTest } from "../../src/core/resolved-test.js";
+import { listEffects, listFaults, type Trial } from "../../src/core/trial.js";
+import { createCast } from "../../src/plan/cast.js";
+import { drawWalk, listMixes, MIXES } from "../../src/plan/mixes.js";
+import { buildWalk, listTurns, readWalk } from "../../src/plan/walk.js";
+import { formatWalk, type Step } from "../../src/plan/walk-text.js";
+import { rounds } from "../support/rounds.js";
+import { planStore } from "./plan-store.js";
+
+let tests: readonly ResolvedTest[];
+beforeAll(async () => {
+  const definitions = [{}, { failover: "never" }, { actions: { compact: "true" } }];
+  tests = await Promise.all(
+    [1, 2, 3, 4, 5].flatMap((nodes) =>
+      definitions.map((definition) => planStore(definition, { nodes, trials: "all" })),
+    ),
+  );
+});
+
+/** Checks drawn walks of all mixes, on clusters of all sizes. */
+function forAllWalks(check: (walk: Trial, resolved: ResolvedTest) => void): void {
+  const seen = new Set<string>();
+  const property = fc.property(fc.nat(), fc.nat(), fc.boolean(), (index, number, isAimed) => {
+    const resolved = tests[index % tests.length]!;
+    for (const { name: mix } of listMixes(resolved)) {
+      seen.add(mix);
+      const cast = createCast(resolved, { leader: null });
+      check(drawWalk(resolved, cast, { mix, number, isAimed }), resolved);
+    }
+  });
+  const examples = tests.map((_, i): [number, number, boolean] => [i, i, false]);
+  fc.assert(property, { numRuns: tests.length + rounds(400), examples });
+
+  // Slow disks need a program that this machine may lack.
+  expect([...seen]).toEqual(
+    expect.arrayContaining(Object.keys(MIXES).filter((one) => one !== "disk")),
+  );
+}
+
+/** What a cluster is like: the nodes that are stopped, and the directions in which nothing arrives. */
+interface Condition {
+  readonly down: readonly string[];
+  readonly paused: readonly string[];
+  readonly cut: readonly string[];
+}
+
+const sorted = (texts: readonly string[]): readonly string[] => [...new Set(texts)].sort();
+const directions = (senders: readonly string[], receivers: readonly string[]) =>
+  senders.flatMap((from) => receivers.map((to) => `${from}>${to}`));
+const between = (a: readonly string[], b: readonly string[]) => [
+  ...directions(a, b),
+  ...directions(b, a),
+];
+
+/** The model: the condition that the words of a step describe. */
+function describeStep({ way, away, present }: Step): Condition {
+  const cuts: { readonly [way in Step["way"]]?: readonly string[] } = {
+    "cut off": between(away, present),
+    "paused and cut off": between(away, present),
+    "cannot send": directions(away, present),
+    "cannot receive": directions(present, away),
+    "cut off from one": between(away, present.slice(0, 1)),
+    "split from as many": between(away, present.slice(0, away.length)),
+  };
+  return {
+    down: way === "killed" ? sorted(away) : [],
+    paused: way.startsWith("paused") ? sorted(away) : [],
+    cut: sorted(cuts[way] ?? []),
+  };
+}
+
+function describeFaults(faults: readonly Fault[]): Condition {
+  const listNodes = (kind: string) =>
+    sorted(faults.flatMap((fault) => (fault.f === kind && "who" in fault ? fault.who : [])));
+  const cut = faults.flatMap((fault) =>
+    fault.f === "partition"
+      ? Object.entries(fault.grudge).flatMap(([to, senders]) => directions(senders, [to]))
+      : [],
+  );
+  return { down: listNodes("kill"), paused: listNodes("pause"), cut: sorted(cut) };
+}
+
+/** Carries out the actions. For each step: the faults at its last reads, and the nodes that it killed. */
+function replay({ actions }: Trial) {
+  const active = new Map<string, Fault>();
+  const steps = [];
+  let killed: string[] = [];
+  for (const action of actions) {
+    if (action.kind === "inject") {
+      active.set(action.id, action.fault);
+      killed.push(...describeFaults([action.fault]).down);
+    } else if (action.kind === "revert") {
+      expect(active.delete(action.id), "only a fault that is in effect is reverted").toBe(true);
+    } else if (action.kind === "send" && action.request === "read-latest") {
+      steps.push({ condition: describeFaults([...active.values()]), killed });
+      killed = [];
+    }
+  }
+  return steps;
+}
+
+test("each step leaves the cluster as its words say, and restarts the nodes that it names", () => {
+  forAllWalks((walk, resolved) => {
+    const { steps } = readWalk(walk, resolved)!;
+    const replayed = replay(walk);
+    expect(replayed.map(({ condition }) => condition)).toEqual(steps.map(describeStep));
+
+    for (const [i, step] of steps.entries()) {
+      // A node that is stopped for the whole step is not restarted in it, and one that the step before
+      // has killed need not be killed again.
+      const { down, paused } = describeStep(step);
+      const dead = i === 0 ? [] : describeStep(steps[i - 1]!).down;
+      const isLeftOut = (node: string): boolean => [...down, ...dead].includes(node);
+      const restarted = step.restarts.filter((node) => !isLeftOut(node) && !paused.includes(node));
+      const killed = replayed[i]!.killed.filter((node) => !isLeftOut(node));
+      expect(sorted(killed)).toEqual(sorted(restarted));
+    }
+  });
+});
+
+test("the lines of a walk give the same walk again", () => {
+  forAllWalks((walk, resolved) => {
+    expect(buildWalk(resolved, readWalk(walk, resolved)!)).toEqual(walk);
+  });
+});
+
+test("a walk for each node is the same walk with the names of all nodes shifted", () => {
+  forAllWalks((walk, resolved) => {
+    const { nodes } = resolved.test;
+    const lines = formatWalk({ ...readWalk(walk, resolved)!, isForEachNode: true });
+    const shift = (line: string, turn: number): string =>
+      line.replaceAll(/\bn(\d)\b/g, (_, number) => nodes[(number - 1 + turn) % nodes.length]!);
+
+    expect(listTurns({ ...walk, lines }, 0, resolved).map((one) => one.lines)).toEqual(
+      nodes.map((_, turn) => walk.lines!.map((line) => shift(line, turn))),
+    );
+  });
+});
+
+test("a walk that is drawn for a fault of its mix has that fault", () => {
+  for (const resolved of tests) {
+    const cast = createCast(resolved, { leader: null });
+    for (const { name: mix, effects } of listMixes(resolved)) {
+      for (const effect of effects) {
+        const walk = drawWalk(resolved, cast, { mix, number: 0, isAimed: true, effect });
+        expect(listEffects(listFaults([walk]).map(({ fault }) => fault))).toContain(effect);
+      }
+    }
+  }
+});
