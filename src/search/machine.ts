@@ -68,8 +68,6 @@ interface Following {
   readonly dir: string;
   /** Returns null if the number must not change now, as when the last change is still under way. */
   readonly listLags: () => Lags | null;
-  /** Whether there is work for another cluster. Default: yes. */
-  readonly wantsMore?: () => boolean;
   readonly onWarning?: (text: string) => void;
 }
 
@@ -81,7 +79,7 @@ interface Following {
  * quota of a container, and the neighbours of a virtual machine.
  */
 export function followMachine(scheduler: Scheduler, following: Following): () => void {
-  const { dir, listLags, wantsMore = () => true, onWarning } = following;
+  const { dir, listLags, onWarning } = following;
   const freeAtFirst = measureSpace(dir);
   const lacking = new Set<string>();
   let slowdown = 1;
@@ -96,7 +94,7 @@ export function followMachine(scheduler: Scheduler, following: Following): () =>
     if (clusters === null) return;
 
     const advice = advise({ slowdown, free: measureSpace(dir), freeAtFirst }, clusters);
-    if (advice === "add" && wantsMore()) scheduler.resize(scheduler.places + 1);
+    if (advice === "add") scheduler.resize(scheduler.places + 1);
     overloads = typeof advice === "string" ? 0 : overloads + 1;
     if (typeof advice === "string") return;
     if (advice.lack === "processor time" && overloads % LASTING_READINGS !== 0) return;

@@ -15,8 +15,7 @@ import { hideInCommand, hideInOptions } from "../../core/secrets.js";
 import type { SuiteTestReference } from "../../core/test-spec.js";
 import { DATA_CHECKERS } from "../../diagnosis/outline.js";
 import { formatLikeCommand } from "../../harness/run-test.js";
-import { followMachine } from "../../search/machine.js";
-import { Scheduler } from "../../search/scheduler.js";
+import { runPool, type Slot } from "../../search/pool.js";
 import type { EndedRun } from "../evaluations.js";
 import { type Runner, type RunRequest, withRunner } from "../runner.js";
 import { createRerunLoop, type Rerun, removeFolders } from "../shrink/repeat-test.js";
@@ -218,10 +217,7 @@ class PartRun {
   readonly #append: PartContext["append"];
   readonly #runner: Runner;
   readonly #repeats: RepeatedFailure[];
-  readonly #scheduler: Scheduler;
-  /** The runs of the search, each with how late its timers are, or null while it starts. */
-  readonly #running = new Map<SeedJob, number | null>();
-  /** Their number, with those that have left their place while they wait. */
+  /** The number of runs of the search, with those that are parked. */
   #inProgress = 0;
   /** Aborted when the overtime is used up. */
   readonly #overdue: AbortSignal;
@@ -237,7 +233,6 @@ class PartRun {
     this.#file = file;
     this.#append = append;
     this.#runner = runner;
-    this.#scheduler = new Scheduler(options.jobs ?? 1, options.signal);
     this.#repeats = [...(earlier?.repeats ?? [])];
     this.#progress = options.tests.map((test, i) => {
       const own = (earlier?.blocks ?? []).filter((block) => block.test === i);
@@ -297,20 +292,14 @@ class PartRun {
   /** Returns whether the part has done what it was asked to do. */
   async run(): Promise<boolean> {
     const { signal, budget, jobs, out, onWarning } = this.#options;
-    const listLags = () =>
-      this.#running.size === this.#scheduler.places ? [...this.#running.values()] : null;
-    // Drawn tests differ much in their load, so clusters are added one by one.
-    const wantsMore = (): boolean => ![...this.#running.values()].includes(null);
-    const stopFollowing =
-      jobs === null
-        ? followMachine(this.#scheduler, { dir: out, listLags, wantsMore, onWarning })
-        : null;
-    await this.#scheduler
-      .run(
-        () => this.#takeSeed(),
-        (job, stepAside) => this.#runSeed(job, stepAside),
-      )
-      .finally(() => stopFollowing?.());
+    await runPool({
+      jobs,
+      out,
+      signal,
+      onWarning,
+      take: () => this.#takeSeed() ?? null,
+      run: (job, slot) => this.#runSeed(job, slot),
+    });
     for (const progress of this.#progress) this.#writeBlock(progress);
     if (this.#hasFailedFast) return true;
     if (signal.aborted || this.#neverStarts) return false;
@@ -318,17 +307,20 @@ class PartRun {
     // One failure of each kind is repeated, to find the trials that are needed for it.
     const findings = this.#listUnrepeated();
     // The reruns of a real database take all clusters, so its findings take turns.
-    if (findings.some(({ progress }) => !progress.test.simulated)) this.#scheduler.resize(1);
+    const places = findings.some(({ progress }) => !progress.test.simulated) ? 1 : (jobs ?? 1);
     const untilMs = this.#spentMs + REPEAT_SHARE * (budget.forMs ?? Infinity);
-    await this.#scheduler.run(
-      () => findings.shift(),
-      ({ progress, failure }) => {
+    await runPool({
+      jobs: places,
+      out,
+      signal,
+      take: () => findings.shift() ?? null,
+      run: ({ progress, failure }) => {
         // The findings that are still waiting get their share of the remaining time.
-        const turns = 1 + Math.floor(findings.length / this.#scheduler.places);
+        const turns = 1 + Math.floor(findings.length / places);
         const turnEndMs = this.#spentMs + (untilMs - this.#spentMs) / turns;
         return this.#repeat(progress, failure, turnEndMs);
       },
-    );
+    });
     return !signal.aborted;
   }
 
@@ -396,35 +388,28 @@ class PartRun {
     return job;
   }
 
-  async #runSeed(job: SeedJob, stepAside: () => void): Promise<void> {
+  async #runSeed(job: SeedJob, slot: Slot): Promise<void> {
     const { progress, position, leftMs } = job;
     const { test, unfinished, unwritten } = progress;
     const seed = seedAt(this.#options.header, position);
     const run = test.plan({ seed, leftMs });
     // What an unpromised fault has broken must not be held against the database in a later run.
     const mayShareCluster = test.drawn && listUnpromised(run.test).length === 0;
-    const running = this.#running.set(job, null);
     this.#options.onRunning?.(++this.#inProgress);
-    const ended = await this.#runOnce(test, {
-      ...run,
-      mayShareCluster,
-      usesLearned: test.drawn,
-      isOneOfMany: true,
-      onLateness: (ms) => running.has(job) && running.set(job, ms),
-      onWaiting: () => {
-        running.delete(job);
-        stepAside();
-      },
-    });
-    running.delete(job);
+    const sharing = { mayShareCluster, usesLearned: test.drawn, isOneOfMany: true };
+    const ended = await this.#runOnce(
+      test,
+      { ...run, ...sharing, onLateness: slot.reportLag, onWaiting: slot.park },
+      { stop: slot.signal },
+    );
     this.#options.onRunning?.(--this.#inProgress);
     // If the place of this run is gone, no other run takes over its cluster.
-    if (running.size >= this.#scheduler.places) await this.#runner.closeIdle();
+    if (slot.isSurplus()) await this.#runner.closeIdle();
     if (ended === null) return;
 
     unfinished.delete(position);
     unwritten.push(ended);
-    if (this.#hasFailedFast) this.#scheduler.stop();
+    if (this.#hasFailedFast) slot.stopAll();
 
     // The first block is written at once, so that the user sees that the campaign works.
     const isBlockDue = performance.now() - this.#writtenAt >= BLOCK_MS;
@@ -441,7 +426,7 @@ class PartRun {
     const drawn = test.plan(failure);
 
     // A simulation has left no directory. It is deterministic, so another run records its trials.
-    const again = failure.dir === null ? await this.#runOnce(test, drawn, true) : null;
+    const again = failure.dir === null ? await this.#runOnce(test, drawn, { isKept: true }) : null;
     const dir = failure.dir === null ? again?.dir : join(dirname(this.#file), failure.dir);
     const recorded = dir ? readRecordedTest(dir) : null;
     if (again !== null) removeFolders([again]);
@@ -611,7 +596,7 @@ class PartRun {
   async #runOnce(
     test: CampaignTest,
     run: CampaignRun,
-    isKept = !test.simulated,
+    { isKept = !test.simulated, stop: stopped = this.#options.signal } = {},
   ): Promise<Ended | null> {
     const { test: resolved, command, suite, usesLearned, ...sharing } = run;
     const like = formatLikeCommand(resolved);
@@ -623,7 +608,7 @@ class PartRun {
     // A simulation is not worth stopping, but a real run could go on for minutes.
     const stop = test.simulated
       ? undefined
-      : AbortSignal.any([this.#scheduler.signal, this.#overdue]);
+      : AbortSignal.any([stopped, this.#overdue]);
     let ended = await this.#runner.evaluate({ ...request, ...sharing }, "outcome", stop);
     // Among hundreds of starts of a real cluster, one may fail because the machine is busy.
     if (ended?.result === null && test.drawn && !test.simulated) {

@@ -9,8 +9,7 @@ import { createPlan, listFaultNames } from "../../config/choose-plan.js";
 import type { Learned } from "../../core/observer.js";
 import type { ResolvedTest } from "../../core/resolved-test.js";
 import { DATA_CHECKERS } from "../../diagnosis/outline.js";
-import { followMachine } from "../../search/machine.js";
-import { Scheduler } from "../../search/scheduler.js";
+import { runPool, type Slot } from "../../search/pool.js";
 import type { FoundViolation, RunOutcome } from "../campaign/run-outcome.js";
 import type { EndedRun } from "../evaluations.js";
 import type { Runner, RunRequest } from "../runner.js";
@@ -86,82 +85,55 @@ export function createRerunLoop(resolved: ResolvedTest, options: RepeatOptions):
   return (queue) => repeater.run(queue);
 }
 
-/** Where a rerun takes place. */
-interface Place {
-  readonly scheduler: Scheduler;
-  /** Leaves the place to another rerun, while this one only waits. */
-  readonly stepAside: () => void;
-  /** Aborted if the result is no longer needed. */
-  readonly obsolete: AbortSignal;
-}
-
 class Repeater {
   readonly #resolved: ResolvedTest;
   readonly #options: RepeatOptions;
   /** How many reruns of each series have begun. */
   readonly #begun = new Map<Series, number>();
   readonly #kept: (Judgement & { readonly series: Series })[] = [];
-  /** The reruns in progress, each with how late its timers are, or null while it starts. */
-  readonly #running = new Map<symbol, number | null>();
-  #jobs: number | null;
-  #places = 1;
+  /** The reruns in progress. Each is aborted if its result is no longer needed. */
+  readonly #running = new Map<AbortController, Series>();
+  /** How many reruns may run at once, after one has failed beside others. */
+  #room = Infinity;
   #learned: Learned = {};
 
   constructor(resolved: ResolvedTest, options: RepeatOptions) {
     this.#resolved = resolved;
     this.#options = options;
-    this.#jobs = options.jobs;
   }
 
   async run(queue: RerunQueue): Promise<boolean> {
-    const { runner, kept, stop, isLate, onRerun } = this.#options;
-    const scheduler = new Scheduler(this.#jobs ?? this.#places, stop);
+    const { runner, kept, jobs, stop, isLate, onRerun } = this.#options;
     const running = this.#running;
     const isOver = (): boolean => this.#begun.size > 0 && isLate?.() === true;
-    const stoppable = new Map<AbortController, Series>();
 
-    const rerun = async (series: Series, stepAside: () => void): Promise<void> => {
+    const run = async (series: Series, slot: Slot): Promise<void> => {
       const obsolete = new AbortController();
-      stoppable.set(obsolete, series);
-      const ended = await this.#runOnce(series, {
-        scheduler,
-        stepAside,
-        obsolete: obsolete.signal,
-      });
-      stoppable.delete(obsolete);
+      running.set(obsolete, series);
+      const ended = await this.#runOnce(series, slot, obsolete.signal);
+      running.delete(obsolete);
 
       // If the place of this rerun is gone, no other one takes over its cluster.
-      if (running.size >= scheduler.places) await runner.closeIdle();
+      if (slot.isSurplus()) await runner.closeIdle();
       if (ended !== null) onRerun?.(ended, series);
-      if (!queue.finish(series, ended)) scheduler.stop();
-      for (const [other, itsSeries] of stoppable) if (queue.isObsolete?.(itsSeries)) other.abort();
+      if (!queue.finish(series, ended)) slot.stopAll();
+      for (const [other, itsSeries] of running) if (queue.isObsolete?.(itsSeries)) other.abort();
     };
 
     mkdirSync(kept.out, { recursive: true });
-    const listLags = () =>
-      this.#jobs === null && running.size === scheduler.places ? [...running.values()] : null;
-    const stopFollowing =
-      this.#jobs === null ? followMachine(scheduler, { dir: kept.out, listLags }) : null;
-    await scheduler
-      .run(() => (isOver() ? undefined : queue.take()), rerun)
-      .finally(() => stopFollowing?.());
-
-    // The clusters of the next queue all start at once, which takes more of the machine.
-    this.#places = Math.ceil(scheduler.places / 2);
-    return !scheduler.signal.aborted && !isOver();
+    const take = () => (isOver() || running.size >= this.#room ? null : (queue.take() ?? null));
+    return (await runPool({ jobs, out: kept.out, signal: stop, take, run })) && !isOver();
   }
 
   /** Returns null if the rerun was stopped, or is to be made again. */
-  async #runOnce(series: Series, { scheduler, stepAside, obsolete }: Place): Promise<Rerun | null> {
+  async #runOnce(series: Series, slot: Slot, obsolete: AbortSignal): Promise<Rerun | null> {
     const { runner, usesLearned, violation, trialsPerCluster = 1 } = this.#options;
     const isSimulated = this.#resolved.test.simulated === true;
     const number = this.#begun.get(series) ?? 0;
     const seed = (this.#resolved.test.seed + number) % 2 ** 32;
     this.#begun.set(series, number + 1);
 
-    const id = Symbol("rerun");
-    const hasNeighbours = this.#running.size > 0;
-    const running = this.#running.set(id, null);
+    const neighbours = this.#running.size - 1;
     // Unusual data is tried only when a cluster starts without knowing the result.
     const isAboutData = DATA_CHECKERS.includes(violation.checker);
     // After a violation the cluster may be broken, and the rest of the run would only take time.
@@ -177,7 +149,7 @@ class Repeater {
       isOneOfMany: this.#options.jobs !== 1,
       mayShareCluster: this.#options.trialsPerCluster !== undefined,
       runsPerCluster: isAboutData ? 1 : Math.floor(trialsPerCluster / series.length),
-      onLateness: (ms) => running.has(id) && running.set(id, ms),
+      onLateness: slot.reportLag,
       onLearned: ({ edgeCases, replyForms, baseline }) => {
         this.#learned = {
           edgeCases: this.#learned.edgeCases ?? edgeCases,
@@ -185,30 +157,21 @@ class Repeater {
           baseline: this.#learned.baseline ?? baseline,
         };
       },
-      onWaiting: () => {
-        running.delete(id);
-        stepAside();
-      },
+      onWaiting: slot.park,
     };
-    const ended = await runner.evaluate(
-      request,
-      "outcome",
-      AbortSignal.any([scheduler.signal, obsolete]),
-    );
-    running.delete(id);
+    const ended = await runner.evaluate(request, "outcome", AbortSignal.any([slot.signal, obsolete]));
     if (obsolete.aborted) {
       removeFolders(ended ? [ended] : []);
       return null;
     }
     if (ended === null) {
-      scheduler.stop();
+      slot.stopAll();
       return null;
     }
 
     // The database may be unable to run twice, or the machine too busy for its start.
-    if (ended.result === null && hasNeighbours) {
-      this.#jobs = Math.max(1, Math.floor(scheduler.places / 2));
-      scheduler.resize(this.#jobs);
+    if (ended.result === null && neighbours > 0) {
+      this.#room = Math.min(this.#room, Math.ceil(neighbours / 2));
       return null;
     }
 
