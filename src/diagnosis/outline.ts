@@ -87,7 +87,7 @@ export const findReached = (runs: readonly Pick<RunVerdict, "verdicts">[]): Reac
   sumReached(runs.map(({ verdicts }) => findDetails(verdicts, "completed")?.reached ?? null));
 
 /** The outcomes of the operations of these runs together; empty if any run has not counted them. */
-export function describeLoad(runs: readonly Pick<RunVerdict, "verdicts">[]): string {
+function describeLoad(runs: readonly Pick<RunVerdict, "verdicts">[]): string {
   const total = { ok: 0, rejected: 0, fail: 0, info: 0 };
   for (const { verdicts } of runs) {
     const counted = findDetails(verdicts, "tested")?.outcomes;

@@ -48,7 +48,10 @@ interface Allowed {
 }
 
 export interface Mix {
-  /** Its part of the clusters' time, compared with that of the others. */
+  /**
+   * Its part of the clusters' time, compared with that of the others. A mix with many requests or
+   * restarts takes more of the processor in that time, so it has a small one.
+   */
   readonly share: number;
   readonly isAllowed: (allowed: Allowed) => boolean;
   /** The lists of each step, where they differ from `USUAL`. */
@@ -69,7 +72,7 @@ const times = <T>(count: number, value: T): readonly T[] => Array<T>(count).fill
 const USUAL: Lists = {
   way: [
     ...times(8, "cut off" as const),
-    ...times(3, "paused and cut off" as const),
+    ...times(5, "paused and cut off" as const),
     ...times(2, "cut off from one" as const),
     ...times(2, "split from as many" as const),
     ...(["killed", "paused", "cannot send", "cannot receive"] as const),
@@ -130,7 +133,10 @@ export const MIXES = {
     isAllowed: hasOutages,
     steps: times(10, {}),
     isSwarm: true,
-    aim: { situation: "isolated-read", steps: times(2, { way: ["cut off"], until: ["write"] }) },
+    aim: {
+      situation: "isolated-read",
+      steps: times(2, { way: ["cut off", "paused and cut off"], until: ["write"] }),
+    },
     effects: () => ["partition", "kill", "pause", "delay"],
   },
   // Races, reads at a lagging node, writes that are sent twice, and logs that are buffered.
@@ -139,15 +145,19 @@ export const MIXES = {
     isAllowed: () => true,
     steps: times(6, {
       ...BUSY,
-      way: ["lagging", "lagging", "lagging", "answering late", "cut off", "killed", "up"],
+      way: [
+        ...times(4, "lagging" as const),
+        ...times(2, "answering late" as const),
+        ...(["cut off", "killed", "up"] as const),
+      ],
       away: ["one", "one", "one", "all but one"],
-      restarts: ["none", "none", "none", "none", "one", "all"],
+      restarts: [...times(6, "none" as const), "one", "all"],
     }),
     aim: { situation: "all-down", steps: [{ ...RESTART_ALL, restartAs: ["restart"] }] },
   },
   // Snapshots and compaction. The node that has caught up gets a chance to lead.
   bulk: {
-    share: 1,
+    share: 0.5,
     isAllowed: ({ hasRegisters }) => hasRegisters,
     steps: [
       { ...PLAIN, way: ["up"], absentWrites: [8] },
@@ -179,7 +189,7 @@ export const MIXES = {
   },
   // The order of writes and syncs.
   disk: {
-    share: 1,
+    share: 0.5,
     isAllowed: ({ faults }) => faults.includes(SLOW_DISK) || faults.includes(POWER_FAILURE),
     steps: times(3, {
       ...BUSY,
@@ -188,6 +198,7 @@ export const MIXES = {
       restarts: ["all", "all", "all but one", "one"],
       restartAs: ["power failure"],
       latency: [0],
+      until: ["write"],
     }),
     isSwarm: true,
     effects: () => [POWER_FAILURE, SLOW_DISK],

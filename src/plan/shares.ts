@@ -47,7 +47,7 @@ export interface Share {
   readonly draw: (cast: Cast, request: TrialRequest) => Trial;
 }
 
-export const TAKEOVERS = "takeovers";
+const TAKEOVERS = "takeovers";
 export const LOAD = "load";
 const SHARE_NAMES = [TAKEOVERS, ...Object.keys(MIXES), LOAD];
 const EXCLUSION = "not ";

@@ -100,9 +100,7 @@ export const WAYS: Record<Step["way"], Way> = {
   },
   // What one node passes on is committed, but the answer comes after the timeout.
   "answering late": {
-    faults: ({ away, present }, holdMs) => [
-      delay(listLinks(away, present.slice(0, 1)), Math.ceil(LATE * holdMs)),
-    ],
+    faults: ({ away, present }, holdMs) => [delay(listLinks(away, present.slice(0, 1)), holdMs)],
     isPartial: true,
   },
   // A slow disk stretches the moments between two calls, so that a crash can fall between them.
@@ -153,8 +151,6 @@ const START = 0.2;
 const ANSWERS = 0.15;
 /** Within this time a request has reached its node. */
 const ARRIVAL = 0.01;
-/** A message that takes this long has timed out. */
-const LATE = 1.5;
 
 /** A moment lasts this long, and longer by so many trips of a message to a lagging node. */
 const MOMENT = { ms: 300, trips: 5 };
@@ -212,7 +208,7 @@ export const ENDS: Record<Step["until"], End> = {
   },
   "a moment": {
     actions: ({ way, lagMs = 0 }, { holdMs }) => [
-      wait(MOMENT.ms + (way === "answering late" ? LATE * holdMs : MOMENT.trips * lagMs)),
+      wait(MOMENT.ms + (way === "answering late" ? holdMs : MOMENT.trips * lagMs)),
     ],
   },
   // Leases expire, hints are dropped, and some stores do certain work only when they are idle.

@@ -2,7 +2,7 @@
 
 import { statfsSync } from "node:fs";
 import { availableParallelism } from "node:os";
-import type { Scheduler } from "./scheduler.js";
+import { countCores, type Scheduler } from "./scheduler.js";
 
 /** What is left of a resource, in bytes. */
 type Space = { readonly [resource in "memory" | "disk space"]: number };
@@ -10,6 +10,7 @@ type Space = { readonly [resource in "memory" | "disk space"]: number };
 export interface Reading {
   /** How many times as long a computation takes as on an idle machine. */
   readonly slowdown: number;
+  readonly cores: number;
   readonly free: Space;
   /** What was free before the first cluster started. */
   readonly freeAtFirst: Space;
@@ -28,11 +29,16 @@ type Advice = "add" | "keep" | { readonly lack: "processor time" | keyof Space }
 const SLOWDOWN = { toAdd: 3, toRemove: 7 };
 /** A process of kvtest that is late holds up the requests and faults of all its clusters. */
 const LATE_MS = { toAdd: 40, toRemove: 150 };
+/**
+ * So many clusters may start side by side. What a cluster costs shows only when it works, so each
+ * further one waits until the last has started.
+ */
+const CLUSTERS_PER_CORE = 4;
 /** The shares of the memory and the disk that stay free. Clusters grow after they were measured. */
 const FREE_SHARE = { toAdd: 0.5, toRemove: 0.25 };
 
 /** Other programs count as part of the clusters, so a machine that is busy anyway gets few. Pure. */
-export function advise({ slowdown, free, freeAtFirst }: Reading, clusters: Lags): Advice {
+export function advise({ slowdown, cores, free, freeAtFirst }: Reading, clusters: Lags): Advice {
   const starting = clusters.filter((ms) => ms === null).length;
   const started = clusters.length - starting;
   const lateMs = Math.max(...clusters.map((ms) => ms ?? 0));
@@ -49,7 +55,8 @@ export function advise({ slowdown, free, freeAtFirst }: Reading, clusters: Lags)
     return free[name] - (starting + 1) * bytesEach >= FREE_SHARE.toAdd * freeAtFirst[name];
   });
   const hasTime = slowdown < SLOWDOWN.toAdd && lateMs < LATE_MS.toAdd;
-  return hasRoom && hasTime && starting < 3 * started ? "add" : "keep";
+  const mayStart = starting === 0 || (started > 0 && clusters.length < CLUSTERS_PER_CORE * cores);
+  return hasRoom && hasTime && mayStart ? "add" : "keep";
 }
 
 const INTERVAL_MS = 400;
@@ -81,6 +88,7 @@ interface Following {
 export function followMachine(scheduler: Scheduler, following: Following): () => void {
   const { dir, listLags, onWarning } = following;
   const freeAtFirst = measureSpace(dir);
+  const cores = countCores();
   const lacking = new Set<string>();
   let slowdown = 1;
   let overloads = 0;
@@ -93,7 +101,7 @@ export function followMachine(scheduler: Scheduler, following: Following): () =>
     const clusters = listLags();
     if (clusters === null) return;
 
-    const advice = advise({ slowdown, free: measureSpace(dir), freeAtFirst }, clusters);
+    const advice = advise({ slowdown, cores, free: measureSpace(dir), freeAtFirst }, clusters);
     if (advice === "add") scheduler.resize(scheduler.places + 1);
     overloads = typeof advice === "string" ? 0 : overloads + 1;
     if (typeof advice === "string") return;
@@ -113,7 +121,7 @@ export function followMachine(scheduler: Scheduler, following: Following): () =>
 export function watchRoom(dir: string): (clusters: number) => boolean {
   const freeAtFirst = measureSpace(dir);
   return (clusters) => {
-    const reading = { slowdown: 1, free: measureSpace(dir), freeAtFirst };
+    const reading = { slowdown: 1, cores: 1, free: measureSpace(dir), freeAtFirst };
     return advise(reading, Array<number>(clusters).fill(0)) === "add";
   };
 }

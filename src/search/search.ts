@@ -253,7 +253,8 @@ class Search {
     };
   }
 
-  #endTrial({ number, job, jobBeganMs }: Cluster, { isLast: _, ...report }: TrialReport): void {
+  #endTrial({ number, job, jobBeganMs }: Cluster, ended: TrialReport): void {
+    const { isLast: _isLast, ...report } = ended;
     const tookMs = Math.round(performance.now() - jobBeganMs!);
     this.#record({ kind: "trial", cluster: number, ...job!, ...report, tookMs });
   }

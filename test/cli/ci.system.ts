@@ -137,9 +137,7 @@ tests:
 
   running.kill("SIGINT");
   expect((await running).exitCode).toBe(2);
-  expect(listSkipped()).toEqual(
-    expect.arrayContaining(["first: long", "second: all nodes down"]),
-  );
+  expect(listSkipped()).toEqual(expect.arrayContaining(["first: long", "second: all nodes down"]));
   expect(listSkipped()).not.toContain("first: takeovers");
   expect(readFileSync(junit, "utf8")).toContain('failures="0" errors="2"');
 });

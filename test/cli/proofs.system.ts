@@ -17,7 +17,8 @@ const WIPE = [
   "--faults",
   "at 2s wipe n1 for 100ms",
 ];
-const ENDLESS = "tests: [{ name: endless, unknown: retry, retries: 1, run: { nemesis: none, time-limit: 20m } }]";
+const ENDLESS =
+  "tests: [{ name: endless, unknown: retry, retries: 1, run: { nemesis: none, time-limit: 20m } }]";
 
 async function awaitViolation(runs: string): Promise<void> {
   const file = join(runs, "latest/history.jsonl");

@@ -90,8 +90,14 @@ describe.concurrent("without a dump, and although later writes use the same slot
   test("a node that no write reaches has diverged", async () => {
     const env = { DEFECT: "never-joins" };
     const [open, limited] = await Promise.all([
-      runTest("run: { nemesis: none, time-limit: 2s, recovery-timeout: 30s }, expect: [converges]", env),
-      runTest("run: { nemesis: none, time-limit: 2s, recovery-timeout: 30s }, expect: [converges within 2s]", env),
+      runTest(
+        "run: { nemesis: none, time-limit: 2s, recovery-timeout: 30s }, expect: [converges]",
+        env,
+      ),
+      runTest(
+        "run: { nemesis: none, time-limit: 2s, recovery-timeout: 30s }, expect: [converges within 2s]",
+        env,
+      ),
     ]);
     expect([open.exitCode, limited.exitCode], open.output + limited.output).toEqual([1, 1]);
     expect(open.output).toContain("also missed new writes");
@@ -194,7 +200,10 @@ async function runSuite(
     promises: { registers },
     run: { timeout: "2s" },
   };
-  writeFileSync(join(dir, "kvtest.config.yaml"), JSON.stringify({ database, run: { rate: 200, ...run } }));
+  writeFileSync(
+    join(dir, "kvtest.config.yaml"),
+    JSON.stringify({ database, run: { rate: 200, ...run } }),
+  );
   const result = await runInProject(dir, ["ci", "--quiet", "--for", "0", "--seed", "1"], env);
   const again = await runInProject(dir, ["check", "runs/latest"]);
   expect(again.exitCode, again.output).toBe(result.exitCode);
@@ -214,7 +223,8 @@ describe.concurrent("a defect that needs a certain situation", () => {
   });
 
   test("a graceful restart runs the code of a shutdown, and finds the log that it clears", async () => {
-    const faults = "walk with waits of 2000ms; n1 up, graceful restart n1 n2 n3, until write at n2 n3";
+    const faults =
+      "walk with waits of 2000ms; n1 up, graceful restart n1 n2 n3, until write at n2 n3";
     const [broken, correct] = await Promise.all([
       runSuite({ faults }, { BUGS: "shutdown-clears-log" }),
       runSuite({ faults }, {}),

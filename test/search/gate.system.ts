@@ -37,7 +37,9 @@ test("two clusters share the mixes, measure nothing before them, and leave one f
   const { exitCode, stderr, attempt, trials } = await runSuite(dir, "--for", "0", "--jobs", "2");
 
   expect(exitCode, attempt.because + stderr).toBe(0);
-  expect(new Set(trials.map(({ share }) => share))).toEqual(new Set(["takeovers", "quick", "usual"]));
+  expect(new Set(trials.map(({ share }) => share))).toEqual(
+    new Set(["takeovers", "quick", "usual"]),
+  );
   expect(attempt.otherDirs).not.toEqual([]);
   expect(attempt.outline!.reached!.totals!.holds).toBeGreaterThan(0);
   expect(readFileSync(join(dir, attempt.dir!, "history.jsonl"), "utf8")).toMatch(
@@ -54,7 +56,13 @@ const createStale = (trials: string): string =>
   project(`tests: [{ name: stale, expect: linearizable, run: { trials: ${trials}, ${STALE} } }]`);
 
 test("a defect fails the test, and is described once although both clusters find it", async () => {
-  const { exitCode, attempt } = await runSuite(createStale("[usual, busy]"), "--for", "0", "--jobs", "2");
+  const { exitCode, attempt } = await runSuite(
+    createStale("[usual, busy]"),
+    "--for",
+    "0",
+    "--jobs",
+    "2",
+  );
 
   expect([exitCode, attempt.otherDirs.length]).toEqual([1, 1]);
   expect(attempt.details.filter((line) => line.includes("Reads returned old values"))).toHaveLength(
@@ -124,7 +132,12 @@ test("SIGKILL leaves no process of any cluster", async () => {
 });
 
 test.each([
-  ["failover: 100ms", "leader paused", 2, /16 of 16 keys that kvtest tried were still blocked after n1/],
+  [
+    "failover: 100ms",
+    "leader paused",
+    2,
+    /16 of 16 keys that kvtest tried were still blocked after n1/,
+  ],
   [
     "run: { recovery-timeout: 5s }",
     "takeovers",

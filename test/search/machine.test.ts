@@ -3,6 +3,7 @@ import { advise, type Reading } from "../../src/search/machine.js";
 
 const read = ({ slowdown = 1, memory = 98, disk = 100 }): Reading => ({
   slowdown,
+  cores: 1,
   free: { memory, "disk space": disk },
   freeAtFirst: { memory: 100, "disk space": 100 },
 });
@@ -11,6 +12,7 @@ test.each([
   ["an idle machine gets another cluster", {}, [1, 1], "add"],
   ["nothing is added before one cluster has shown what it costs", {}, [null], "keep"],
   ["only a few clusters start at once", {}, [1, null, null, null], "keep"],
+  ["beyond those, they start one by one", {}, [1, 1, 1, 1, 1], "add"],
   ["a busy machine keeps what it has", { slowdown: 4 }, [1, 1], "keep"],
   ["an overloaded machine loses a cluster", { slowdown: 9 }, [1, 1], { lack: "processor time" }],
   ["the load of a start takes no cluster away", { slowdown: 9 }, [1, null], "keep"],

@@ -606,9 +606,7 @@ class PartRun {
     const request = { test: resolved, usesLearned, kept: isKept ? { ...about, out } : null };
 
     // A simulation is not worth stopping, but a real run could go on for minutes.
-    const stop = test.simulated
-      ? undefined
-      : AbortSignal.any([stopped, this.#overdue]);
+    const stop = test.simulated ? undefined : AbortSignal.any([stopped, this.#overdue]);
     let ended = await this.#runner.evaluate({ ...request, ...sharing }, "outcome", stop);
     // Among hundreds of starts of a real cluster, one may fail because the machine is busy.
     if (ended?.result === null && test.drawn && !test.simulated) {

@@ -277,8 +277,9 @@ async function search(test: SuiteTest, run: RunCluster, options: RunTestsOptions
     ? counted
     : counted.filter((one) => verdict.deciding.includes(one));
   const because = [...new Set(deciding.map((one) => one.because))].join(" ");
-  if (!deciding.some(({ summary }) => summary))
+  if (!deciding.some(({ summary }) => summary)) {
     throw new Error(verdict.missing?.because ?? because);
+  }
 
   const joined = joinRuns(
     counted.flatMap(({ summary }) => summary ?? []),
@@ -352,8 +353,9 @@ function findUntestedPromise({ test, database }: ResolvedTest): SearchVerdict["m
   const untested = omitted.find(({ what }) =>
     database.tolerance.survives?.some((one) => one === what),
   );
-  if (untested === undefined || test.database.isBuiltIn || !trials.includes("all"))
+  if (untested === undefined || test.database.isBuiltIn || !trials.includes("all")) {
     return undefined;
+  }
 
   const because = `The definition lists ${untested.what} under \`survives\`, but that was not tested: ${untested.why}.`;
   return { because, nextStep: "a-fault-had-no-effect" };

@@ -73,8 +73,9 @@ export async function selectSuite(path: string | undefined, flags: SelectionOpti
 function selectPart(tests: readonly SelectedTest[], part: Part): readonly SelectedTest[] {
   return tests.flatMap((selected) => {
     const { index, test, seed } = selected;
-    if (!test.resolved.test.nemesis.search)
+    if (!test.resolved.test.nemesis.search) {
       return index % part.count === part.index ? selected : [];
+    }
     return { ...selected, seed: (seed + part.index * SEEDS_PER_PART) % 2 ** 32 };
   });
 }

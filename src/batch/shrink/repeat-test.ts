@@ -159,7 +159,11 @@ class Repeater {
       },
       onWaiting: slot.park,
     };
-    const ended = await runner.evaluate(request, "outcome", AbortSignal.any([slot.signal, obsolete]));
+    const ended = await runner.evaluate(
+      request,
+      "outcome",
+      AbortSignal.any([slot.signal, obsolete]),
+    );
     if (obsolete.aborted) {
       removeFolders(ended ? [ended] : []);
       return null;
