@@ -5,41 +5,11 @@
  * `--shard k/n`, each of n machines searches with a seed of its own, and they divide the other tests.
  */
 
-import { appendFileSync, mkdirSync } from "node:fs";
-import { basename, dirname, resolve } from "node:path";
 import { Command } from "commander";
-import { formatAnnotations, formatSummary } from "../batch/ci/github.js";
-import { formatJunit } from "../batch/ci/junit.js";
-import type { EndedSuite } from "../batch/ci/run-suite.js";
-import { describeFailure, type TestResult } from "../batch/ci/run-tests.js";
-import {
-  listTrials,
-  type SelectionOptions,
-  selectSuite,
-  WALKING_TIME,
-} from "../batch/ci/select-tests.js";
-import { findSuiteFile, SUITE_FILES } from "../config/read-file.js";
-import { recordInput, requireNoInput } from "../core/inputs.js";
-import { writeOutput } from "../directory/create-run.js";
-import { describeRunError } from "../harness/worker.js";
-import { runSuite } from "../library/suite.js";
-import { formatShrunk, formatSuiteNotes, formatTestResult } from "./ci-text.js";
-import { EXIT, exitCodeOf } from "./exit.js";
+import { listTrials, selectSuite, WALKING_TIME } from "../batch/ci/select-tests.js";
+import { SUITE_FILES } from "../config/read-file.js";
 import { allowOnly } from "./given-options.js";
-import { ProgressLine } from "./progress-line.js";
-import { describeReruns, describeSearch } from "./progress-text.js";
-import { handleShutdown } from "./signals.js";
-import { readTerminalStyle } from "./verdict-text.js";
-
-interface Flags extends SelectionOptions {
-  readonly out: string;
-  readonly failFast?: boolean;
-  readonly list?: boolean;
-  readonly junit?: string;
-  readonly json?: boolean;
-  readonly quiet?: boolean;
-  readonly verbose?: boolean;
-}
+import type { CiFlags } from "./run-ci.js";
 
 export function ciCommand(): Command {
   return new Command()
@@ -78,163 +48,17 @@ Examples:
 In GitHub Actions, failures become annotations and the results a job summary.
 Exit codes: 0 all tests passed, 1 a test failed, 2 a verdict is unknown`,
     )
-    .action(async (file: string | undefined, flags: Flags, command: Command) => {
+    .action(async (file: string | undefined, flags: CiFlags, command: Command) => {
       allowOnly(command, "list", ["only", "shard"]);
-      // A mistake in the options is written to the JUnit file before the suite has been read.
-      // Recording the suite as an input now keeps --junit from overwriting it.
-      recordInput(findSuiteFile(file ?? ".") ?? "");
-      const results: TestResult[] = [];
-      try {
-        process.exitCode = await runCi(file, flags, results);
-      } catch (error) {
-        if (flags.list !== true) {
-          writeFiles([...results, describeFailure(describeRunError(error))], file ?? ".", flags);
-        }
-        throw error;
+      if (flags.list !== true) {
+        const { runCi } = await import("./run-ci.js");
+        process.exitCode = await runCi(file, flags);
+        return;
+      }
+
+      for (const { test } of (await selectSuite(file, flags)).tests) {
+        const trials = listTrials(test).map((name) => `  ${name}`);
+        process.stdout.write(`${[test.name, ...trials].join("\n")}\n`);
       }
     });
-}
-
-/**
- * Runs the suite and returns the exit code. Each result is appended to `ended` at once, so that the
- * caller has the results so far even if this function throws.
- */
-async function runCi(path: string | undefined, flags: Flags, ended: TestResult[]): Promise<number> {
-  const selection = await selectSuite(path, flags);
-  requireNoInput(flags.junit);
-  const { suite, tests } = selection;
-  const { file } = suite;
-
-  if (flags.list === true) {
-    for (const selected of tests) {
-      const trials = listTrials(selected.test).map((name) => `  ${name}`);
-      process.stdout.write(`${[selected.test.name, ...trials].join("\n")}\n`);
-    }
-    return EXIT.valid;
-  }
-
-  const quiet = flags.quiet === true || flags.json === true;
-  const shutdown = handleShutdown((name) => {
-    if (!quiet) {
-      process.stderr.write(
-        `\n${name}: stopping the runs in progress (repeat to exit immediately)\n`,
-      );
-    }
-  });
-  const style = readTerminalStyle();
-  const progressLine = new ProgressLine(quiet, flags.verbose);
-
-  try {
-    const { out, failFast } = flags;
-    const options = {
-      out,
-      failFast,
-      signal: shutdown.signal,
-      observer: progressLine.observe(shutdown),
-    };
-    const outcome = await runSuite(selection, options, {
-      // If kvtest is killed, the JUnit file must not still show an earlier pass.
-      onChange: ({ results, remainingTrials }) => writeJunit(results, file, flags, remainingTrials),
-      onProgress: (progress) => progressLine.summarize(describeSearch(progress)),
-      observer: {
-        begin: (test, index, attempt) => {
-          progressLine.summarize(null);
-          if (!quiet) {
-            const retry = attempt > 1 ? `, attempt ${attempt}` : "";
-            process.stderr.write(
-              `\n${test.name} (test ${index + 1} of ${suite.tests.length}${retry})\n`,
-            );
-          }
-        },
-        shrinking: (progress) => progressLine.summarize(describeReruns(progress)),
-        shrunk: (shrunk) => {
-          if (flags.json !== true) process.stdout.write(`${formatShrunk(shrunk)}\n`);
-        },
-        end: (result) => {
-          ended.push(result);
-          if (flags.json !== true) {
-            process.stdout.write(`${formatTestResult(result, style, flags.verbose)}\n`);
-          }
-        },
-      },
-    });
-
-    // A CI server shows skipped tests as green, which is right only if another test has failed.
-    const { state, results, unfinished } = outcome;
-    if (outcome.interrupted) writeFiles(state.results, file, flags, state.remainingTrials);
-    else writeFiles(results, file, flags, unfinished);
-
-    report(outcome, flags);
-    return exitCodeOf(outcome.status);
-  } finally {
-    shutdown.release();
-  }
-}
-
-function writeJunit(
-  results: readonly TestResult[],
-  file: string,
-  { junit }: Flags,
-  skipped?: readonly string[],
-): void {
-  if (junit === undefined) return;
-  mkdirSync(dirname(resolve(junit)), { recursive: true });
-  writeOutput(junit, formatJunit(basename(file), results, skipped));
-}
-
-/** Writes the JUnit file, and the job summary of GitHub Actions, if they are asked for. */
-function writeFiles(
-  results: readonly TestResult[],
-  file: string,
-  flags: Flags,
-  skipped?: readonly string[],
-): void {
-  writeJunit(results, file, flags, skipped);
-  const summaryFile = process.env["GITHUB_STEP_SUMMARY"];
-  if (summaryFile !== undefined && summaryFile !== "") {
-    appendFileSync(summaryFile, formatSummary(basename(file), results));
-  }
-}
-
-/** Prints the totals of the suite, and in GitHub Actions the annotations. */
-function report(
-  { results, suite, interrupted, seed, skipped, page }: EndedSuite,
-  flags: Flags,
-): void {
-  const countOutcome = (outcome: TestResult["outcome"]): number =>
-    results.filter((result) => result.outcome === outcome).length;
-  const flaky = results.filter(({ flaky }) => flaky).length;
-
-  if (flags.json === true) {
-    const json = {
-      format: 1,
-      suite: suite.file,
-      page,
-      seed,
-      interrupted,
-      passed: countOutcome("pass"),
-      failed: countOutcome("fail"),
-      unknown: countOutcome("unknown"),
-      skipped,
-      flaky,
-      results,
-    };
-    process.stdout.write(`${JSON.stringify(json)}\n`);
-  } else {
-    const parts = [`${countOutcome("pass")} passed${flaky > 0 ? ` (${flaky} flaky)` : ""}`];
-    if (countOutcome("fail") > 0) parts.push(`${countOutcome("fail")} failed`);
-    if (countOutcome("unknown") > 0) parts.push(`${countOutcome("unknown")} unknown`);
-    if (skipped > 0) parts.push(`${skipped} ${interrupted ? "not finished" : "skipped"}`);
-    const total = `${interrupted ? "interrupted: " : ""}${parts.join(", ")} (seed ${seed})`;
-    process.stdout.write(
-      ["", ...formatSuiteNotes(results, page, readTerminalStyle(), flags.verbose), total, ""].join(
-        "\n",
-      ),
-    );
-  }
-
-  if (process.env["GITHUB_ACTIONS"] !== "true") return;
-  // With --json, annotations go to stderr. GitHub's runner reads both streams.
-  const stream = flags.json === true ? process.stderr : process.stdout;
-  for (const line of formatAnnotations(results, suite)) stream.write(`${line}\n`);
 }

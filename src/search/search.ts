@@ -6,39 +6,20 @@
  */
 
 import { rmSync } from "node:fs";
-import type { Subject } from "../config/further-tests.js";
 import { completeObserver, type RunObserver } from "../core/observer.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import type { PickTrial, TrialReport } from "../core/trial.js";
 import { UsageError } from "../core/usage-error.js";
 import type { RunControls } from "../harness/run-controls.js";
 import { describeRunError } from "../harness/worker.js";
-import { drawTrial, listShares, type Share } from "../plan/shares.js";
+import { drawTrial } from "../plan/shares.js";
 import type { FinishedRun } from "../run/result.js";
-import { excuse, judgeSearch, listLacks, nameLack, type SearchShare } from "./evidence.js";
+import { excuse, judgeSearch, listLacks, nameLack } from "./evidence.js";
 import { chooseJob, isNeeded } from "./next-job.js";
 import { type PoolOptions, runPool, type Slot } from "./pool.js";
 import { type Job, listClusterRecords, listTrialRecords, type SearchRecord } from "./records.js";
+import type { SubjectShare } from "./subjects.js";
 import { summarizeRun } from "./summary.js";
-
-export interface SubjectShare extends SearchShare {
-  readonly resolved: ResolvedTest;
-  readonly own: Share;
-}
-
-/** The shares of all subjects, under names that are unique. */
-export const joinShares = (subjects: readonly Subject[]): readonly SubjectShare[] =>
-  subjects.flatMap(({ prefix, resolved, weight }, index) =>
-    listShares(resolved).map((own) => ({
-      name: prefix + own.name,
-      subject: String(index),
-      share: weight * own.share,
-      // Such a database draws its own faults, and need not feel them.
-      effects: resolved.database.writeSchedule ? [] : own.effects,
-      resolved,
-      own,
-    })),
-  );
 
 export interface SearchProgress {
   readonly trials: number;

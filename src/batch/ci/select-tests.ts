@@ -8,7 +8,7 @@ import { resolveTest } from "../../config/resolve-test.js";
 import { loadSuite, type SuiteTest } from "../../config/suite.js";
 import { UsageError } from "../../core/usage-error.js";
 import { duration, integer, parseValue } from "../../option.js";
-import { joinShares } from "../../search/search.js";
+import { joinShares } from "../../search/subjects.js";
 import type { Part } from "../campaign/campaign-file.js";
 import { readPart } from "../campaign/campaign-part.js";
 import type { SelectedTest } from "./run-tests.js";
