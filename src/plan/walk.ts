@@ -193,8 +193,12 @@ export const ENDS: Record<Step["until"], End> = {
   // Large values are few, so that even a store that sends its whole log in each message bears them.
   "unusual values": {
     actions: ({ present }, { limitMs }) => [
-      repeatMany(MANY_WRITES, repeat("write-unusual", present, limitMs)),
+      // A compare-and-set sends a large value back. The next ones must stay for the read-back, so
+      // they come early: later steps change only the latest keys.
+      repeat("write-large", present, limitMs),
+      repeat("write-latest", present, limitMs),
       repeatMany(4, repeat("write-large", present, limitMs)),
+      repeatMany(MANY_WRITES, repeat("write-unusual", present, limitMs)),
     ],
     needsRegisters: true,
   },

@@ -32,6 +32,8 @@ export interface Invocation {
  * - read-each reads the keys that were written, one after the other.
  * - write-new, write-unusual and write-large create a key: a plain one, one with an edge case, and
  *   one whose values are large.
+ * - write-latest changes the key of the latest acknowledged write, with a compare-and-set if the
+ *   workload has those.
  * - write-delete deletes a key, if the workload has deletes.
  */
 export const REQUEST_KINDS = [
@@ -44,6 +46,7 @@ export const REQUEST_KINDS = [
   "write-new",
   "write-unusual",
   "write-large",
+  "write-latest",
   "write-delete",
 ] as const;
 export type RequestKind = (typeof REQUEST_KINDS)[number];

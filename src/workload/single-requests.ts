@@ -96,6 +96,8 @@ export function generateSingleRequests(options: Options): Generator {
           return create("u");
         case "write-large":
           return create(EDGE_CASES[n % 4 === 3 ? "very large values" : "large values"].prefix);
+        case "write-latest":
+          return change("cas", existing.at(-1));
         case "write-delete":
           return change("delete", existing[n % existing.length]);
         default:

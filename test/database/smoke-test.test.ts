@@ -767,7 +767,7 @@ function readCoverage(history: string): {
 
 const LARGE = {
   faults:
-    "walk with waits of 5000ms; n2 up, until unusual values at n1; n2 up, until write at n1, 6 reads",
+    "walk with waits of 5000ms; n2 up, until unusual values at n1; n2 up, until read-back at n1",
   timeLimit: undefined,
 };
 
