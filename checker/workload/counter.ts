@@ -16,6 +16,7 @@ import {
   collectWitness,
   countOutcomes,
   listInvocations,
+  locate,
   locateLongProof,
   SAMPLES_MAX,
   unknownVerdict,
@@ -72,16 +73,18 @@ const check = (history: History, checker: Name): CheckResult<CounterDetails> => 
 
   for (const op of adds) {
     const problem = problemOf(op.value, checker);
-    if (problem !== null) return unsupportedHistory(checker, op, problem, details);
+    if (problem !== null) return unsupportedHistory(checker, locate(history, op), problem, details);
   }
   const excess = findExcessiveAddition(adds);
-  if (excess !== null) return unsupportedHistory(checker, excess.op, excess.why, details);
+  if (excess !== null) {
+    return unsupportedHistory(checker, locate(history, excess.op), excess.why, details);
+  }
 
   const malformed = reads.find(({ result }) => result !== null && typeof result !== "number");
   if (malformed !== undefined) {
     return unsupportedHistory(
       checker,
-      malformed,
+      locate(history, malformed),
       `read ${JSON.stringify(malformed.result)}, expected a number`,
       details,
     );

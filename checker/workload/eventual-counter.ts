@@ -14,6 +14,7 @@ import {
   collectWitness,
   completionOf,
   countOutcomes,
+  locate,
   locateLongProof,
   SAMPLES_MAX,
   unknownVerdict,
@@ -56,10 +57,17 @@ export const checkEventualCounter = (history: History): CheckResult<EventualCoun
   ].find(([, value]) => !isInteger(value));
   if (unsupported !== undefined) {
     const [op, value] = unsupported;
-    return unsupportedHistory(checker, op, `${JSON.stringify(value)} is not an integer`, details);
+    return unsupportedHistory(
+      checker,
+      locate(history, op),
+      `${JSON.stringify(value)} is not an integer`,
+      details,
+    );
   }
   const excess = findExcessiveAddition(adds);
-  if (excess !== null) return unsupportedHistory(checker, excess.op, excess.why, details);
+  if (excess !== null) {
+    return unsupportedHistory(checker, locate(history, excess.op), excess.why, details);
+  }
 
   const refute = (
     because: string,

@@ -3,7 +3,8 @@
 import { countEach } from "../base/lists.js";
 import { formatNumber } from "../base/text.js";
 import type { CheckerName } from "../checker-names.js";
-import { eventsOf, type Operation } from "../history/operation.js";
+import { eventsOf, type History, type Operation } from "../history/operation.js";
+import { columnsOf } from "../history/operation-columns.js";
 import { locateProof, type ProofExtent } from "../history/proof-extent.js";
 import type { CheckResult } from "../verdict.js";
 
@@ -82,16 +83,22 @@ export function reportFindings<Details>(
   };
 }
 
-/** The verdict for a history that violates the checker's assumptions. */
+/** Where an operation begins: its line, or its event if the history was not read from a file. */
+export function locate(history: History, { invoked }: Operation): string {
+  const line = columnsOf(history).lines[invoked];
+  return line === undefined ? `event ${invoked}` : `line ${line}`;
+}
+
+/** The verdict for a history that violates the checker's assumptions at `place` (see `locate`). */
 export const unsupportedHistory = <Details>(
   checker: CheckerName,
-  op: Operation,
+  place: string,
   why: string,
   details: Details,
 ): CheckResult<Details> => ({
   status: "unknown",
   checker,
-  because: `not a history that can be judged: event ${op.invoked}: ${why}`,
+  because: `not a history that can be judged: ${place}: ${why}`,
   witness: [],
   details,
 });

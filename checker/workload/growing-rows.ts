@@ -11,6 +11,7 @@ import type { CheckResult } from "../verdict.js";
 import {
   type Finding,
   formatSample,
+  locate,
   reportFindings,
   unknownVerdict,
   unsupportedHistory,
@@ -30,14 +31,20 @@ export const hasGrowingRows = ({ operations }: History): boolean =>
  * in that order, and the last read must have every row that was acknowledged before it began. Sound
  * if timestamps are a serial order.
  */
-export function checkGrowingRows({ operations }: History): CheckResult<object | null> {
+export function checkGrowingRows(history: History): CheckResult<object | null> {
+  const { operations } = history;
   const checker = "monotonic";
   const succeeded = operations.filter(({ type }) => type === "ok");
   const rowsOf = ({ f, result }: Operation) =>
     f === "read" && isArray(result) ? result : [result];
   const malformed = succeeded.find((op) => !rowsOf(op).every(isTimestampedRow));
   if (malformed !== undefined) {
-    return unsupportedHistory(checker, malformed, "expected rows with a val and an sts", null);
+    return unsupportedHistory(
+      checker,
+      locate(history, malformed),
+      "expected rows with a val and an sts",
+      null,
+    );
   }
 
   const valuesOf = (op: Operation): number[] =>

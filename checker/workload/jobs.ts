@@ -6,7 +6,7 @@ import { canonical } from "../history/canonical.js";
 import { copyOperation, type History, type Operation } from "../history/operation.js";
 import { withOperations } from "../history/operation-columns.js";
 import type { CheckResult } from "../verdict.js";
-import { reportFindings, unknownVerdict, unsupportedHistory } from "./evidence.js";
+import { locate, reportFindings, unknownVerdict, unsupportedHistory } from "./evidence.js";
 import { findLostLeases, findSecondHolders } from "./lock.js";
 import { checkTotalQueue, type TotalQueueDetails } from "./total-queue.js";
 
@@ -39,7 +39,7 @@ export function checkJobs(history: History): CheckResult<TotalQueueDetails | nul
   );
   if (malformed !== undefined) {
     const expected = "expected take { owner, leaseMs, redeliveryMs }";
-    return unsupportedHistory(CHECKER, malformed, expected, null);
+    return unsupportedHistory(CHECKER, locate(history, malformed), expected, null);
   }
 
   const finalEmpty = findFinalEmpty(history);

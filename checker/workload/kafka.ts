@@ -19,6 +19,7 @@ import {
   type Finding,
   type FindingDetails,
   formatCounts,
+  locate,
   locateLongProof,
   summarizeFindings,
   unknownVerdict,
@@ -84,7 +85,9 @@ export const checkKafka = (history: History): CheckResult<KafkaDetails> => {
   const errors = checks.flatMap((check) => check.run());
   const details = createDetails(sends, polls, logs, errors);
 
-  if (problem !== null) return unsupportedHistory(checker, problem.op, problem.why, details);
+  if (problem !== null) {
+    return unsupportedHistory(checker, locate(history, problem.op), problem.why, details);
+  }
 
   const invoked = errors
     .filter(({ kind }) => kind === "lost")

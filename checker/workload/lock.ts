@@ -19,6 +19,7 @@ import type { CheckResult } from "../verdict.js";
 import {
   completionOf,
   type Finding,
+  locate,
   reportFindings,
   unknownVerdict,
   unsupportedHistory,
@@ -71,11 +72,11 @@ export function checkLock(history: History): CheckResult<object | null> {
     const { owner, leaseMs } = isObject(op.value) ? op.value : {};
     if (owner === undefined || typeof leaseMs !== "number") {
       const why = "expected acquire { owner, leaseMs }; --model lock checks locks without leases";
-      return unsupportedHistory(CHECKER, op, why, null);
+      return unsupportedHistory(CHECKER, locate(history, op), why, null);
     }
     if (op.type === "ok" && op.result !== null && !Number.isSafeInteger(op.result)) {
       const why = `the token ${canonical(op.result)} is not an integer below 2^53`;
-      return unsupportedHistory(CHECKER, op, why, null);
+      return unsupportedHistory(CHECKER, locate(history, op), why, null);
     }
   }
 

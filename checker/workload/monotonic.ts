@@ -17,6 +17,7 @@ import type { CheckResult } from "../verdict.js";
 import {
   collectWitness,
   completionOf,
+  locate,
   locateLongProof,
   unknownVerdict,
   unsupportedHistory,
@@ -65,7 +66,7 @@ export const checkMonotonic = (
   const read = parseObservations(history);
   if (!read.ok) {
     const empty = { keys: 0, observations: 0, wide: 0, cycle: [] };
-    return unsupportedHistory(checker, read.op, read.why, empty);
+    return unsupportedHistory(checker, locate(history, read.op), read.why, empty);
   }
 
   const { observations } = read;

@@ -21,6 +21,7 @@ import {
   formatSample,
   listAdditions,
   listInvocations,
+  locate,
   locateLongProof,
   SAMPLES_MAX,
   unknownVerdict,
@@ -96,7 +97,7 @@ export const checkSetFull = (
   const read = parseSetReads(history, elements.idOf);
   if (!read.ok) {
     const why = `read ${JSON.stringify(read.op.result)}, expected a list`;
-    return unsupportedHistory(checker, read.op, why, detailsOf([], 0));
+    return unsupportedHistory(checker, locate(history, read.op), why, detailsOf([], 0));
   }
 
   const timelines = buildTimelines(elements.all, read.reads);

@@ -10,6 +10,7 @@ import {
   collectWitness,
   listAdditions,
   listInvocations,
+  locate,
   locateLongProof,
   unknownVerdict,
   unsupportedHistory,
@@ -75,7 +76,12 @@ export const checkTotalQueue = (
   const details = detailsOf(queue, found);
 
   if (queue.problem !== null) {
-    return unsupportedHistory(checker, queue.problem.op, queue.problem.why, details);
+    return unsupportedHistory(
+      checker,
+      locate(history, queue.problem.op),
+      queue.problem.why,
+      details,
+    );
   }
   if (queue.removals.length === 0 && found.lost.length === 0) {
     return unknownVerdict(checker, "no element was dequeued", details);

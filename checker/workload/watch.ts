@@ -20,6 +20,7 @@ import type { CheckResult } from "../verdict.js";
 import {
   completionOf,
   type Finding,
+  locate,
   reportFindings,
   unknownVerdict,
   unsupportedHistory,
@@ -50,11 +51,14 @@ const RECEIVED_SHARE_MIN = 0.5;
  * up at the end, the subscribers have received half of the changes, and not every attempt to resume
  * ended in a new subscription.
  */
-export function checkWatch({ operations }: History): CheckResult<object | null> {
+export function checkWatch(history: History): CheckResult<object | null> {
+  const { operations } = history;
   const writes = new Map<string, Write>();
   for (const op of operations.filter(({ f }) => f === "write")) {
     const name = formatChange(op.key, op.value);
-    if (writes.has(name)) return unsupportedHistory(CHECKER, op, `${name} is written twice`, null);
+    if (writes.has(name)) {
+      return unsupportedHistory(CHECKER, locate(history, op), `${name} is written twice`, null);
+    }
     writes.set(name, { op, name, doneBy: endOf(op), doneIn: op });
   }
 
@@ -70,12 +74,12 @@ export function checkWatch({ operations }: History): CheckResult<object | null> 
     const poll = parsePoll(op);
     if (poll === null) {
       const why = "expected watch { subscriber } -> { stream, changes }";
-      return unsupportedHistory(CHECKER, op, why, null);
+      return unsupportedHistory(CHECKER, locate(history, op), why, null);
     }
     const before = subscribers.get(poll.subscriber);
     if (before !== undefined && endOf(before.last) > op.invoked && poll.stream !== "new") {
       const why = `the previous watch of ${poll.subscriber} has not ended`;
-      return unsupportedHistory(CHECKER, op, why, null);
+      return unsupportedHistory(CHECKER, locate(history, op), why, null);
     }
 
     let subscription = before?.subscription;

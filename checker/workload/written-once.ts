@@ -22,6 +22,7 @@ import {
   type Finding,
   type FindingDetails,
   listInvocations,
+  locate,
   summarizeFindings,
   unknownVerdict,
   unsupportedHistory,
@@ -181,7 +182,9 @@ export function judgeWriteOnce(
   const found = find(parsed);
   const details = summarizeFindings([...found, ...phantoms]);
 
-  if (problem !== null) return unsupportedHistory(checker, problem.op, problem.why, details);
+  if (problem !== null) {
+    return unsupportedHistory(checker, locate(history, problem.op), problem.why, details);
+  }
 
   const parts = [
     ...found.slice(0, 1).map(({ because }) => `${describe(found.length)}: ${because}`),

@@ -181,6 +181,11 @@ describe("kafka", () => {
     expect(polling("11")).toContain("cannot be read (expected a list of [offset message])");
   });
 
+  test("a step without an answer is reported with its line", () => {
+    const dropped = inTurn("send [[:send 1 13] [:send 1 14]] -> [[:send 1 [3 13]]]");
+    expect(verdictOf(join(sent, poll(1, "[0 10]"), dropped))).toContain("judged: line 5: ");
+  });
+
   test("no message is said to be lost or kept unless it was read", () => {
     const countLost = (messages: string) => check(join(sent, poll(1, messages))).verdict.lostWrites;
     expect(countLost("[0 10] [1 11]")).toBeNull();
