@@ -71,6 +71,9 @@ export interface KafkaDetails extends FindingDetails {
  *
  * Offsets may have gaps, and polls may return nothing. `lost` is therefore a claim about the end of
  * the history. All other errors are proofs.
+ *
+ * Without a final replay, an acknowledged message that nobody polled may still be in its log, as an
+ * element may be in a queue. If a later poll seems to have reached the end, the verdict is unknown.
  */
 export const checkKafka = (history: History): CheckResult<KafkaDetails> => {
   const checker = "kafka";
@@ -92,7 +95,8 @@ export const checkKafka = (history: History): CheckResult<KafkaDetails> => {
   const invoked = errors
     .filter(({ kind }) => kind === "lost")
     .map(({ proof }) => proof[0]!.invoked);
-  const isMeasured = invoked.length > 0 || checks.every((check) => check.hasReadAll());
+  const unseen = checks.flatMap((check) => check.listUnseen());
+  const isMeasured = invoked.length > 0 || unseen.length === 0;
   const lostWrites = isMeasured ? { count: invoked.length, possibly: 0, invoked } : undefined;
   const [first] = errors;
   if (first !== undefined) {
@@ -108,9 +112,34 @@ export const checkKafka = (history: History): CheckResult<KafkaDetails> => {
     };
   }
   if (details.read === 0) return unknownVerdict(checker, "no message was read", details);
-  const because = `all readers saw the ${formatCount(details.read, "message")} of ${formatCount(logs.size, "log")} in the same order`;
+
+  const unread = `${formatCount(unseen.length, "acknowledged message")} went unread`;
+  const end = findLastPollAtEnd(history, polls);
+  const overdue = end && unseen.find((send) => completionOf(send) < end.invoked);
+  if (end !== undefined && overdue !== undefined) {
+    const because = `${unread}, such as ${format(overdue.value)} in log ${overdue.key} (${locate(history, overdue)}), although a later poll (${locate(history, end)}) was empty or final. That may be a loss or a delay: poll until every message has arrived`;
+    return unknownVerdict(checker, because, details);
+  }
+
+  const ordered = `of ${formatCount(logs.size, "log")} in the same order`;
+  const because =
+    unseen.length === 0
+      ? `all readers saw the ${formatCount(details.read, "message")} ${ordered}`
+      : `the polls returned ${formatCount(details.read, "message")} ${ordered}; ${unread}, and may still be there`;
   return { status: "valid", checker, because, witness: [], details, lostWrites };
 };
+
+/** The last successful poll that returned no message, or that is marked as final. */
+function findLastPollAtEnd(history: History, polls: readonly Poll[]): Operation | undefined {
+  const { finalReads } = columnsOf(history);
+  const withMessages = new Set(
+    polls.filter(({ messages }) => messages.length > 0).map(({ op }) => op),
+  );
+  return history.operations.findLast(
+    (op) =>
+      op.f === "poll" && op.type === "ok" && (!withMessages.has(op) || finalReads.has(op.invoked)),
+  );
+}
 
 interface Log {
   readonly sends: Operation[];
@@ -164,9 +193,9 @@ class LogCheck {
     this.#finalReplays = log.polls.filter(({ op }) => op.f === "replay" && op.invoked > finalFrom);
   }
 
-  /** Whether every acknowledged message was read, or would have been by a final replay. */
-  hasReadAll(): boolean {
-    return this.#finalReplays.length > 0 || this.#listMissing(this.#log.polls).length === 0;
+  /** The acknowledged sends whose messages nobody read, and that no final replay has covered. */
+  listUnseen(): readonly Operation[] {
+    return this.#finalReplays.length > 0 ? [] : this.#listMissing(this.#log.polls);
   }
 
   run(): readonly Finding[] {

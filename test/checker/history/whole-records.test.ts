@@ -186,6 +186,16 @@ describe("kafka", () => {
     expect(verdictOf(join(sent, poll(1, "[0 10]"), dropped))).toContain("judged: line 5: ");
   });
 
+  test("messages that nobody polled are counted, and are a question after an empty poll", () => {
+    const first = join(sent, poll(1, "[0 10]"));
+    expect(check(first).verdict.status).toBe("valid");
+    expect(check(first).verdict.because).toContain("2 acknowledged messages went unread");
+    expect(verdictOf(join(first, poll(1, "")))).toContain(
+      "holds: 2 acknowledged messages went unread, such as 11 in log 1 (line 1), although a later poll (line 5)",
+    );
+    expect(verdictOf(join(first, poll(1, ""), poll(1, "[1 11] [2 12]")))).toBe("valid");
+  });
+
   test("no message is said to be lost or kept unless it was read", () => {
     const countLost = (messages: string) => check(join(sent, poll(1, messages))).verdict.lostWrites;
     expect(countLost("[0 10] [1 11]")).toBeNull();
