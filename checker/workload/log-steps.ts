@@ -146,7 +146,10 @@ class StepReader {
   #takePoll(op: Operation, answer: readonly Json[]): void {
     const [name, logs = null] = answer;
     if (op.type === "fail" || (op.type === "info" && name !== "poll")) return;
-    if (name !== "poll" || answer.length > 2) return this.#refuse(op, answer, "[poll messages]");
+    const lacksMessages = op.type === "ok" && answer.length < 2;
+    if (name !== "poll" || answer.length > 2 || lacksMessages) {
+      return this.#refuse(op, answer, "[poll messages]");
+    }
 
     const positions = this.#positions.get(op.process) ?? new Map<string, number>();
     if (!this.#hasGroups || this.#assigned.has(op.process)) {

@@ -196,6 +196,13 @@ describe("kafka", () => {
     expect(verdictOf(join(first, poll(1, ""), poll(1, "[1 11] [2 12]")))).toBe("valid");
   });
 
+  test("a successful poll must say what it returned", () => {
+    const polling = (answer: string): string =>
+      verdictOf(join(sent, poll(1, "[0 10] [1 11] [2 12]"), inTurn(`poll [[:poll]] -> ${answer}`)));
+    expect(polling("[[:poll {}]]")).toBe("valid");
+    expect(polling("[[:poll]]")).toContain('line 5: ["poll"] cannot be read');
+  });
+
   test("no message is said to be lost or kept unless it was read", () => {
     const countLost = (messages: string) => check(join(sent, poll(1, messages))).verdict.lostWrites;
     expect(countLost("[0 10] [1 11]")).toBeNull();
