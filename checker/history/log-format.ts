@@ -17,7 +17,7 @@ import { INVOKE, NEMESIS, TRUE } from "./values.js";
  * Matches the process and the type of an operation, and the beginning of its f. That is a keyword,
  * a text or a list.
  */
-export const LOGGED = /(?:^|[\s:\]-]\s*)(\d+|:nemesis)\s+:(?:invoke|ok|fail|info)\s+[:"[(]\S/;
+export const LOGGED = /(?:^|[\s:\]-]\s*)(\d+|:nemesis)\s+:(invoke|ok|fail|info)\s+[:"[(]\S/;
 
 /** Matches the name of a logger at the end of the text that precedes its message. */
 const LOGGER = /([\w.-]+)(?::| -)\s*$/;
@@ -25,6 +25,10 @@ const LOGGER = /([\w.-]+)(?::| -)\s*$/;
 /** Matches a message or a line that begins like an operation: any process, and then a type. */
 const BEGINS_LIKE_OPERATION =
   /(?:^|\w(?::| -) )\s*(?::nemesis|["\w-])\S*\s+:(?:invoke|ok|fail|info)(?:\s+[^\s\d]|$)/;
+
+/** Matches a message that is an operation of a client in the form of a map, and its process. */
+const OPERATION_AS_MAP =
+  /\w\.[\w-]+(?::| -)? +(?:#[\w.]+ ?)?\{(?=:(?:index|time|type|process|f|value) )(?=.*:type :(?:invoke|ok|fail|info)\b).*?:process (\d+)/;
 
 /** A message of jepsen.log. */
 export const MESSAGE =
@@ -50,6 +54,8 @@ export class LogFormat implements FormatReader {
   #isLog: boolean | null = null;
   /** The logger that printed the first operation. Its name depends on the version of Jepsen. */
   #logger: string | null = null;
+  /** The type of the latest event of each process. */
+  readonly #latestTypes = new Map<string, string>();
   /** The number of harmless lines without an operation. */
   #otherLineCount = 0;
   /** The lines before the first operation. They are classified once `#isLog` is known. */
@@ -84,6 +90,7 @@ export class LogFormat implements FormatReader {
     }
     this.#isLog ??= at > 0;
     for (const { line, text: other } of this.#preamble.splice(0)) this.#takeOtherLine(line, other);
+    this.#latestTypes.set(process, found[2]!);
     this.#takeOperation(text.slice(at));
   }
 
@@ -115,6 +122,10 @@ export class LogFormat implements FormatReader {
   /** Whether a message looks like an operation, or has a part of one and comes from their logger. */
   #mayBeLoggedOperation(text: string): boolean {
     if (BEGINS_LIKE_OPERATION.test(text)) return true;
+
+    // A client may print the operation that it is executing, which the log has anyway.
+    const process = OPERATION_AS_MAP.exec(text)?.[1];
+    if (process !== undefined && this.#latestTypes.get(process) !== "invoke") return true;
 
     const isOfLogger = this.#logger !== null && text.includes(this.#logger);
     return isOfLogger && /:(?:read|write|cas|txn|invoke|ok|fail|info)\b/.test(text);

@@ -102,6 +102,12 @@ describe("logs of Jepsen", () => {
     expect(verdictOf(logOf(message))).toContain("line 3: expected process, type, f and value");
   });
 
+  test("an operation that is printed as a map is refused, unless its client is executing it", () => {
+    const printed = "my.client: {:process 1, :type :ok, :f :read, :value 1}";
+    expect(verdictOf(logOf(printed))).toContain("line 3: expected process, type, f and value");
+    expect(verdictOf(logOf("1 :invoke :read nil", printed, "1 :ok :read 1"))).toBe("valid");
+  });
+
   test("faults whose names are lists begin and end", () => {
     const listFaults = (...verbs: readonly string[]) => {
       const lines = verbs.map((verb) => `:nemesis :info ["net" :${verb}] nil`);
