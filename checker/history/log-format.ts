@@ -77,7 +77,7 @@ export class LogFormat implements FormatReader {
     const { scanner } = this.#input;
     const found = LOGGED.exec(text);
     const process = found?.[1];
-    if (found === null || process === undefined) {
+    if (found === null || process === undefined || isProse(text, found)) {
       if (this.#isLog === null) this.#preamble.push({ line: scanner.line, text });
       else this.#takeOtherLine(scanner.line, text);
       return;
@@ -180,6 +180,15 @@ export class LogFormat implements FormatReader {
     );
     map.take(Object.fromEntries(members), scanner.line);
   }
+}
+
+/**
+ * Whether what `LOGGED` found is the middle of a sentence, as in `retry 3 :ok :read from n2`: a word
+ * precedes the process, and another one stands in the place of the value.
+ */
+function isProse(text: string, { index }: RegExpExecArray): boolean {
+  const hasWordAsValue = /^\s+\d+\s+:\w+\s+:\S+\s+(?!nil\b|true\b|false\b)[a-z]/i;
+  return hasWordAsValue.test(text.slice(index)) && /\s[a-z]+$/i.test(text.slice(0, index));
 }
 
 const cut = (text: string): string => (text.length <= 80 ? text : `${text.slice(0, 77)}...`);

@@ -108,6 +108,12 @@ describe("logs of Jepsen", () => {
     expect(verdictOf(logOf("1 :invoke :read nil", printed, "1 :ok :read 1"))).toBe("valid");
   });
 
+  test("a sentence is no operation, unless it has a value or comes from their logger", () => {
+    expect(verdictOf(logOf("my.client: retry 3 :ok :read from n2"))).toBe("valid");
+    expect(verdictOf(logOf("my.client: retry 3 :ok :read 7"))).toContain("line 3: ");
+    expect(verdictOf(logOf("retry 3 :ok :read from n2"))).toContain("line 3: ");
+  });
+
   test("faults whose names are lists begin and end", () => {
     const listFaults = (...verbs: readonly string[]) => {
       const lines = verbs.map((verb) => `:nemesis :info ["net" :${verb}] nil`);
