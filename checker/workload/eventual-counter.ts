@@ -41,6 +41,9 @@ export interface EventualCounterDetails {
  *   of the history, so the nodes need enough time before these reads;
  * - any read is above the sum of all positive additions invoked before its completion, or below
  *   that of the negative.
+ *
+ * Unknown if the last reads are possible sums but differ, because an addition of unknown outcome
+ * may take effect at any time.
  */
 export const checkEventualCounter = (history: History): CheckResult<EventualCounterDetails> => {
   const checker = "eventual-counter";
@@ -102,7 +105,17 @@ export const checkEventualCounter = (history: History): CheckResult<EventualCoun
   if (finalReads.length === 0) {
     return unknownVerdict(checker, "there is no final read after the last addition", details);
   }
-  const because = `all clients read ${JSON.stringify(finalReads[0]?.result)}, the sum of ${formatCount(adds.length, "addition")}`;
+
+  const one = finalReads[0]!;
+  const total = Number(one.result);
+  const other = finalReads.find(({ result }) => Number(result) !== total);
+  if (other !== undefined) {
+    const because = `the final reads differ: ${total} (${locate(history, one)}) and ${Number(other.result)} (${locate(history, other)}). An addition of unknown outcome may have taken effect only then. Wait, and read every node again`;
+    return unknownVerdict(checker, because, details);
+  }
+
+  const unsure = total === details.sum ? "" : " and of some with an unknown outcome";
+  const because = `${formatCount(finalReads.length, "client")} read ${total} last, the sum of ${formatCount(details.adds.ok, "acknowledged addition")}${unsure}`;
   return { status: "valid", checker, because, witness: [], details };
 };
 

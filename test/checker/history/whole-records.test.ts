@@ -222,6 +222,26 @@ describe("kafka", () => {
   });
 });
 
+describe("final reads", () => {
+  const finalRead = (process: number, answer: string, type = "ok"): string =>
+    events(`${process} invoke read nil :final? true`, `${process} ${type} read ${answer}`);
+  const added = join(inTurn("add 1"), events("1 invoke add 2", "1 info add 2"));
+
+  test("of a counter must agree, also if an addition of unknown outcome explains each", () => {
+    const reading = (...sums: string[]): string =>
+      join(added, ...sums.map((sum, i) => finalRead(2 + i, sum)));
+    expect(verdictOf(reading("1", "3"))).toContain(
+      "holds: the final reads differ: 1 (line 5) and 3 (line 7)",
+    );
+    expect(check(reading("1", "1")).verdict.because).toMatch(
+      /2 clients read 1 last, the sum of 1 acknowledged addition$/,
+    );
+    expect(check(reading("3", "3")).verdict.because).toContain(
+      "the sum of 1 acknowledged addition and of some with an unknown outcome",
+    );
+  });
+});
+
 describe("figures", () => {
   test.each([
     ["set", ["add 1", "read nil -> [1]", "add 2"], "read nil -> [1 2]"],

@@ -123,12 +123,14 @@ const isPossible = ({ operations }: History): boolean => {
     .every(({ result }) => sums.includes(Number(result)));
 };
 
-test("eventual-counter: valid exactly if some subset of the unknown additions explains all final reads", () => {
+test("eventual-counter: invalid exactly if no subset of the unknown additions explains a final read", () => {
   const answers = new VerdictCounts();
   forAll(COUNTERS, rounds(3000), (history) => {
     const { status } = checkEventualCounter(history);
     answers.add(status);
-    expect(status).toBe(isPossible(history) ? "valid" : "invalid");
+    const [first, second] = history.operations.slice(-2);
+    const ifPossible = first!.result === second!.result ? "valid" : "unknown";
+    expect(status).toBe(isPossible(history) ? ifPossible : "invalid");
   });
   expect(answers.least("valid", "invalid")).toBeGreaterThan(rounds(300));
 });
