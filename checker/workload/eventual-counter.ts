@@ -14,6 +14,7 @@ import {
   collectWitness,
   completionOf,
   countOutcomes,
+  formatSample,
   locate,
   locateLongProof,
   SAMPLES_MAX,
@@ -86,8 +87,11 @@ export const checkEventualCounter = (history: History): CheckResult<EventualCoun
 
   const wrong = finalReads.filter(({ result }) => !sums.has(Number(result)));
   if (wrong.length > 0) {
+    const amounts = adds.filter(({ type }) => type === "info").map(({ value }) => value);
     const expected =
-      sums.size === 1 ? `${details.sum}` : `a sum from ${details.lowest} to ${details.highest}`;
+      sums.size === 1
+        ? `${details.sum}`
+        : `${details.sum} plus any of the additions of unknown outcome (${formatSample(amounts)})`;
     const values = new Map(wrong.map((op) => [op.node ?? `client ${clientOf(op)}`, op.result]));
     const found = [...values]
       .slice(0, 5)

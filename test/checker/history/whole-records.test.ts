@@ -227,6 +227,12 @@ describe("final reads", () => {
     events(`${process} invoke read nil :final? true`, `${process} ${type} read ${answer}`);
   const added = join(inTurn("add 1"), events("1 invoke add 2", "1 info add 2"));
 
+  test("of a counter cannot lie between the possible sums", () => {
+    expect(check(join(added, finalRead(2, "2"))).verdict.because).toContain(
+      "client 2 returned 2, expected 1 plus any of the additions of unknown outcome (2)",
+    );
+  });
+
   test("of a counter must agree, also if an addition of unknown outcome explains each", () => {
     const reading = (...sums: string[]): string =>
       join(added, ...sums.map((sum, i) => finalRead(2 + i, sum)));
