@@ -6,10 +6,10 @@
 import { sumBy } from "es-toolkit";
 import { formatCount } from "../base/text.js";
 import type { Json } from "../history/event.js";
-import { clientOf, type History, type Operation } from "../history/operation.js";
+import type { History, Operation } from "../history/operation.js";
 import type { CheckResult } from "../verdict.js";
 import { findExcessiveAddition, prefixSums } from "./counter.js";
-import { findFinalReads } from "./eventual-set.js";
+import { describeUnansweredRead, findFinalReads, nameReader } from "./eventual-set.js";
 import {
   collectWitness,
   completionOf,
@@ -92,7 +92,7 @@ export const checkEventualCounter = (history: History): CheckResult<EventualCoun
       sums.size === 1
         ? `${details.sum}`
         : `${details.sum} plus any of the additions of unknown outcome (${formatSample(amounts)})`;
-    const values = new Map(wrong.map((op) => [op.node ?? `client ${clientOf(op)}`, op.result]));
+    const values = new Map(wrong.map((op) => [nameReader(op), op.result]));
     const found = [...values]
       .slice(0, 5)
       .map(([node, result]) => `${node} returned ${JSON.stringify(result)}`);
@@ -106,6 +106,8 @@ export const checkEventualCounter = (history: History): CheckResult<EventualCoun
     return refute(because, [...impossible, ...adds]);
   }
 
+  const unanswered = describeUnansweredRead(history, finalReads);
+  if (unanswered !== null) return unknownVerdict(checker, unanswered, details);
   if (finalReads.length === 0) {
     return unknownVerdict(checker, "there is no final read after the last addition", details);
   }

@@ -14,6 +14,7 @@ import type { CheckResult } from "../verdict.js";
 import {
   collectWitness,
   formatSample,
+  locate,
   locateLongProof,
   SAMPLES_MAX,
   unknownVerdict,
@@ -32,7 +33,7 @@ export interface EventualSetDetails extends SetFullDetails {
  * In addition, the last read of each process must contain every element that was acknowledged or
  * read before, if it was invoked after all additions had completed. This is a claim about the end
  * of the history, so the nodes need enough time before these reads. It is undecided for a run of
- * kvtest that was cut short.
+ * kvtest that was cut short, and if a node answered none of its final reads.
  */
 export const checkEventualSet = (history: History): CheckResult<EventualSetDetails> => {
   const checker = "eventual-set";
@@ -53,9 +54,7 @@ export const checkEventualSet = (history: History): CheckResult<EventualSetDetai
   const incomplete = finalReads
     .map((op) => ({ op, missing: findMissing(op, known) }))
     .filter(({ missing }) => missing.length > 0);
-  const byNode = new Map(
-    incomplete.map(({ op, missing }) => [op.node ?? `client ${clientOf(op)}`, missing]),
-  );
+  const byNode = new Map(incomplete.map(({ op, missing }) => [nameReader(op), missing]));
 
   const details: EventualSetDetails = {
     ...setFull.details,
@@ -70,7 +69,12 @@ export const checkEventualSet = (history: History): CheckResult<EventualSetDetai
     const because = "the run ended before its final reads";
     return unknownVerdict(checker, because, { ...details, lostCount: 0, lostAt: [], lost: [] });
   }
-  if (incomplete.length === 0) return { ...setFull, checker, details };
+  if (incomplete.length === 0) {
+    const unanswered = describeUnansweredRead(history, finalReads);
+    return setFull.status === "valid" && unanswered !== null
+      ? unknownVerdict(checker, unanswered, details)
+      : { ...setFull, checker, details };
+  }
 
   const otherErrors = hasOtherErrors ? `. Also: ${setFull.because}` : "";
 
@@ -120,6 +124,31 @@ export const findFinalReads = (
   const lastByProcess = new Map(later.map((op) => [op.process, op]));
   return [...lastByProcess.values()];
 };
+
+export const nameReader = (read: Operation): string => read.node ?? `client ${clientOf(read)}`;
+
+/**
+ * Describes a read that is marked as final and did not succeed, if its reader has none among the
+ * `answered` ones either. Nothing then shows that this reader caught up. Null if there is none.
+ */
+export function describeUnansweredRead(
+  history: History,
+  answered: readonly Operation[],
+): string | null {
+  const { finalReads } = columnsOf(history);
+  const readers = new Set(answered.map(nameReader));
+  const read = history.operations.find(
+    (op) =>
+      op.f === "read" &&
+      op.type !== "ok" &&
+      finalReads.has(op.invoked) &&
+      !readers.has(nameReader(op)),
+  );
+  if (read === undefined) return null;
+
+  const outcome = read.error === null ? "has no result" : `ended with the error ${read.error}`;
+  return `the final read of ${nameReader(read)} (${locate(history, read)}) ${outcome}, so nothing shows that it caught up`;
+}
 
 /** Elements that were acknowledged or read, by their canonical form. */
 const collectKnownElements = (

@@ -8,7 +8,7 @@ import { isArray, type Json, sameJson } from "../base/json.js";
 import { addTo } from "../base/lists.js";
 import { formatCount } from "../base/text.js";
 import { canonical, formatValue } from "../history/canonical.js";
-import { clientOf, endOf, type History, type Operation } from "../history/operation.js";
+import { endOf, type History, type Operation } from "../history/operation.js";
 import { columnsOf } from "../history/operation-columns.js";
 import { isPut } from "../model/kv.js";
 import { findPredicateProblem } from "../model/predicate.js";
@@ -16,7 +16,7 @@ import { casPair } from "../model/register.js";
 import { isScan, projectToKeys } from "../model/scan.js";
 import { answerOf, signatureOf } from "../model/signatures.js";
 import type { CheckResult } from "../verdict.js";
-import { findFinalReads } from "./eventual-set.js";
+import { findFinalReads, nameReader } from "./eventual-set.js";
 import { collectWitness, unknownVerdict } from "./evidence.js";
 
 /**
@@ -106,8 +106,6 @@ const isRead = ({ f }: Operation): boolean => answerOf(f) === "value";
 
 const isWrite = ({ f, type }: Operation): boolean =>
   type !== "fail" && signatureOf(f)?.writes !== false;
-
-const nameReader = (read: Operation): string => read.node ?? `client ${clientOf(read)}`;
 
 const findScanProblem = (op: Operation): string | null =>
   isScan(op) ? findPredicateProblem(op.f, op.value, op.type === "ok" ? op.result : []) : null;

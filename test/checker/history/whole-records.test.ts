@@ -233,6 +233,20 @@ describe("final reads", () => {
     );
   });
 
+  test.each([
+    ["add 1", "1", ":net-timeout"],
+    ["add 1", "1", ":key-does-not-exist"],
+    ["broadcast 1", "[1]", ":net-timeout"],
+    ["broadcast 1", "[1]", ":key-does-not-exist"],
+  ])("after %s, each client must get to read %s, also after %s", (write, answer, error) => {
+    const failed = finalRead(1, `nil :error ${error}`, "fail");
+    const text = join(inTurn(write), finalRead(0, answer), failed);
+    expect(verdictOf(text)).toContain(
+      `holds: the final read of client 1 (line 5) ended with the error ${error.slice(1)}`,
+    );
+    expect(verdictOf(join(text, finalRead(1, answer)))).toBe("valid");
+  });
+
   test("of a counter must agree, also if an addition of unknown outcome explains each", () => {
     const reading = (...sums: string[]): string =>
       join(added, ...sums.map((sum, i) => finalRead(2 + i, sum)));
