@@ -192,6 +192,9 @@ export class MicroOperations {
     if (!scanner.hasMore(close)) scanner.fail("a micro-operation has no key");
     const subject = scanner.code();
     const hasValue = scanner.hasMore(close);
+    if (name === R && !hasValue && type === OK_WORD) {
+      this.problem ??= "a step r has no value: what did it read? (null for nothing)";
+    }
 
     if (name === R || name === W || name === APPEND) {
       this.#access(scanner, name, builder.key(subject), hasValue, hasResults(type));

@@ -144,6 +144,14 @@ describe("transactions within independent keys", () => {
     expect(verdicts).toEqual(["valid", "invalid", "invalid"]);
   });
 
+  test("a read step without its answer is refused, not taken for a read of nothing", () => {
+    const answering = (step: string): string =>
+      verdictOf(inTurn("txn [7 [[:w 0 1]]]", `txn [7 [[:r 0]]] -> [7 [${step}]]`));
+    expect(answering("[:r 0 1]")).toBe("valid");
+    expect(answering("[:r 0 nil]")).toBe("invalid");
+    expect(answering("[:r 0]")).toContain("line 4: a step r has no value");
+  });
+
   test("keys in a member of their own are refused, not merged", () => {
     const text = inTurn("txn [[:w 0 1]] :key 7", "txn [[:r 0 nil]] :key 8");
     expect(verdictOf(text)).toContain('line 1: this transaction has the "key" "7"');
