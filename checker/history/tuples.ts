@@ -57,6 +57,12 @@ export function splitTuples(table: OperationTable, problems: Problems, hasCalls:
     return;
   }
 
+  // Where reads return values without their keys, a pair may be such a value.
+  const isAnsweredRead = (row: number): boolean => type[row] === OK && isRead[f[row]!]!;
+  const hasBareAnswers = result
+    .subarray(0, count)
+    .some((code, row) => isAnsweredRead(row) && code !== NULL && values.lengthOf(code) !== 2);
+
   const firstRow = findInitialRows(table.columns()) === null ? 0 : 1;
   for (let row = firstRow; row < count; row++) {
     if (takesRange[f[row]!] === true) continue;
@@ -86,7 +92,16 @@ export function splitTuples(table: OperationTable, problems: Problems, hasCalls:
     }
 
     // Split the result only if it repeats the key. An error may leave the key out.
-    if (values.lengthOf(answer) !== 2 || values.member(answer, 0) !== keyCode) continue;
+    if (values.lengthOf(answer) !== 2) continue;
+    if (values.member(answer, 0) !== keyCode) {
+      if (isAnsweredRead(row) && !hasBareAnswers) {
+        problems.add(
+          lines.buffer[table.completed[row]!]!,
+          `the answer ${values.text(answer)} has another key than the ${names.names[f[row]!]} of line ${lineOf(row)} (expected ${values.text(keyCode)})`,
+        );
+      }
+      continue;
+    }
     result[row] = values.member(answer, 1);
     if (type[row] === OK) takeChosenValue(table, row, result[row]!);
   }

@@ -64,6 +64,21 @@ describe("errors", () => {
   });
 });
 
+test("the answer to a read of another key is refused, unless reads return no keys", () => {
+  const answering = (answer: string): string =>
+    verdictOf(inTurn("write [0 1]", `read [0 nil] -> ${answer}`));
+  expect(answering("[0 1]")).toBe("valid");
+  expect(answering("[5 nil]")).toContain("line 4: the answer [5,null] has another key");
+
+  const bare = inTurn(
+    "write [0 1]",
+    "read [0 nil] -> 1",
+    "write [0 [5 6]]",
+    "read [0 nil] -> [5 6]",
+  );
+  expect(verdictOf(bare)).toBe("valid");
+});
+
 describe("values without contents", () => {
   test.each([
     ['#object["[B" 0x1a "[B@1a"]', '#object["[B" 0x3c "[B@3c"]'],
