@@ -34,9 +34,12 @@ export function readErrorsAsAnswers(table: OperationTable): string[] {
 
   for (const [row, error] of errors) {
     const operation = names.names[f[row]!]!;
-    if (type[row] !== FAIL || !hasRegisters || !observesValue(operation)) continue;
-
     const name = nameError(error);
+    if (type[row] !== FAIL || !hasRegisters || !observesValue(operation)) {
+      if (type[row] === OK || MISSING_KEY.test(error)) others.push(name);
+      continue;
+    }
+
     if (name === "key-does-not-exist") {
       if (operation === "cas") f[row] = names.number("read");
       type[row] = OK;
@@ -81,16 +84,15 @@ const MISSING_KEY =
 
 /**
  * The history in which the errors that may report a missing key are reads of null. Returns null if
- * it has no such errors. A pass must hold in this reading too.
+ * it has no such errors. A pass must hold in this reading too, whatever outcome the client recorded.
  */
 export function assumeMissingKeys(history: History): Reading | null {
-  const { errors, type, f, names, lines, completed } = columnsOf(history);
+  const { errors, f, names, lines, completed } = columnsOf(history);
   if (!isOfRegisters(names)) return null;
 
   const rows = new Set(
     [...errors.keys()].filter(
-      (row) =>
-        type[row] === FAIL && observesValue(names[f[row]!]!) && MISSING_KEY.test(errors.get(row)!),
+      (row) => observesValue(names[f[row]!]!) && MISSING_KEY.test(errors.get(row)!),
     ),
   );
   const [first] = rows;

@@ -47,6 +47,26 @@ describe("errors", () => {
     );
   });
 
+  test.each(["info read [0 nil]", "ok read [0 2]"])(
+    "%s with a missing key is a question",
+    (end) => {
+      const ending = (error: string) => events("1 invoke read [0 nil]", `1 ${end} :error ${error}`);
+      expect(verdictOf(join(written, ending(":slow")))).toBe("valid");
+      expect(verdictOf(join(written, ending(":key-does-not-exist")))).toContain(
+        "unknown: the read of line 6 has the error key-does-not-exist",
+      );
+    },
+  );
+
+  test("a missing key in an aborted transaction is named, and accuses nobody", () => {
+    const committed = inTurn("txn [[:w 0 1]]", "txn [[:r 0 nil]] -> [[:r 0 1]]");
+    const { verdict, notes } = check(
+      join(committed, failed("txn [[:r 0 nil]]", ":key-does-not-exist")),
+    );
+    expect(verdict.status).toBe("valid");
+    expect(notes).toEqual(["errors taken to say nothing about the key: key-does-not-exist (1)"]);
+  });
+
   test("any other error is named, and says nothing about the key", () => {
     const errors = [":net-timeout", ":leader-not-found", ":net-timeout"];
     const { verdict, notes } = check(
