@@ -11,8 +11,14 @@ import { columnsOf, FAIL, OK, type OperationTable, withChanges } from "./operati
 import type { Reading } from "./search-readings.js";
 import { FALSE, NULL } from "./values.js";
 
-/** The name with which an error begins. Maelstrom writes `[:key-does-not-exist "its message"]`. */
-const nameError = (error: string): string => /[\w./-]+(?: [\w./-]+){0,3}/.exec(error)?.[0] ?? error;
+/**
+ * The name with which an error begins. Maelstrom writes `[:key-does-not-exist "its message"]`. A map
+ * begins with the name of a member instead, so its text stands for it.
+ */
+function nameError(error: string): string {
+  if (error.startsWith("{")) return error.length <= 60 ? error : `${error.slice(0, 57)}...`;
+  return /[\w./-]+(?: [\w./-]+){0,3}/.exec(error)?.[0] ?? error;
+}
 
 /** Whether the operations are those of registers, so that a missing key is one of their states. */
 const isOfRegisters = (names: readonly string[]): boolean =>

@@ -67,6 +67,13 @@ describe("errors", () => {
     expect(notes).toEqual(["errors taken to say nothing about the key: key-does-not-exist (1)"]);
   });
 
+  test("an error that is a map is shown with its contents", () => {
+    const missing = failed("read [0 nil]", '{:code 20 :text "key does not exist"}');
+    expect(verdictOf(join(written, missing))).toContain(
+      'has the error {"code":20,"text":"key does not exist"}',
+    );
+  });
+
   test("any other error is named, and says nothing about the key", () => {
     const errors = [":net-timeout", ":leader-not-found", ":net-timeout"];
     const { verdict, notes } = check(
