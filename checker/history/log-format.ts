@@ -96,10 +96,14 @@ export class LogFormat implements FormatReader {
 
   /** Counts a line without an operation, or reports it if it looks like a damaged operation. */
   #takeOtherLine(line: number, text: string): void {
-    if (this.#isLog === true && text.includes("Waiting for recovery")) this.#isFinal = true;
+    // The settings of the test, which precede its operations, quote this message too.
+    const hasBegun = this.#input.operations.events > 0;
+    if (hasBegun && this.#isLog === true && text.includes("Waiting for recovery")) {
+      this.#isFinal = true;
+    }
 
     // Each test begins with an empty database, so two of them together would look like a loss.
-    if (this.#input.operations.events > 0 && /\bjepsen\.core\b.* Running test\b/.test(text)) {
+    if (hasBegun && /\bjepsen\.core\b.* Running test\b/.test(text)) {
       this.#input.operations.lose(line, "a second test begins here (expected one test in a file)");
     }
 

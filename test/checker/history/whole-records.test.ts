@@ -8,6 +8,7 @@ import {
   loadHistory,
 } from "../../../checker/check-history.js";
 import { findDetails } from "../../../checker/checks.js";
+import { columnsOf } from "../../../checker/history/operation-columns.js";
 import { events, inTurn } from "./in-turn.js";
 
 const join = (...parts: readonly string[]): string => parts.join("\n");
@@ -154,6 +155,13 @@ describe("logs of Jepsen", () => {
     expect(verdictOf(logOf("my.client: retry 3 :ok :read from n2"))).toBe("valid");
     expect(verdictOf(logOf("my.client: retry 3 :ok :read 7"))).toContain("line 3: ");
     expect(verdictOf(logOf("retry 3 :ok :read from n2"))).toContain("line 3: ");
+  });
+
+  test("reads are final after the wait for recovery, not after settings that mention it", () => {
+    const countFinal = (text: string) => columnsOf(loadHistory(text).history).finalReads.size;
+    const settings = '{:gen {:type :log, :value "Waiting for recovery..."}}';
+    expect(countFinal(join("INFO jepsen.core: Running test:", settings, logOf()))).toBe(0);
+    expect(countFinal(logOf("jepsen.generator: Waiting for recovery..."))).toBe(1);
   });
 
   test("faults whose names are lists begin and end", () => {
