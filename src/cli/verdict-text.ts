@@ -63,7 +63,8 @@ export function formatChecks(verdict: RunVerdict, style: Style): string {
 
 function formatCheck(verdict: CheckResult, style: Style): string {
   const { status, checker, because } = verdict;
-  const head = `  ${paint(style, status, status.padEnd(8))} ${checker.padEnd(CHECKER_COLUMNS)}`;
+  const name = `${checker} `.padEnd(CHECKER_COLUMNS);
+  const head = `  ${paint(style, status, status.padEnd(8))} ${name}`;
   const indent = 2 + 8 + 1 + CHECKER_COLUMNS;
   // Keys and values come from the database, and may contain control characters.
   const lines = wrap(escapeInvisible(because), Math.max(30, style.columns - indent));
