@@ -153,7 +153,13 @@ export const MIXES = {
       away: ["one", "one", "one", "all but one"],
       restarts: [...times(6, "none" as const), "one", "all"],
     }),
-    aim: { situation: "all-down", steps: [{ ...RESTART_ALL, restartAs: ["restart"] }] },
+    aim: {
+      situation: "all-down",
+      steps: [
+        { ...RESTART_ALL, restartAs: ["restart"] },
+        { ...RESTART_ALL, restartAs: ["graceful restart"] },
+      ],
+    },
   },
   // Snapshots and compaction. The node that has caught up gets a chance to lead.
   bulk: {
@@ -340,8 +346,14 @@ export function drawWalk(input: PlanInput, cast: Cast, request: WalkRequest): Tr
     restrict({ ...USUAL, ...row, ...(isAimed && aim?.steps[i]) }, input, allowed),
   );
 
+  // A store may not serve without a certain node. So the walks that aim at a situation draw the same
+  // places, and each has other nodes in them than the one before.
+  const { seed, nodes } = input.test;
+  const turned = nodes.map((_, i) => nodes[(i + (isAimed ? number : 0)) % nodes.length]!);
+
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-    const pick = createDraw(input.test.seed, number, `${mix} walk ${attempt}`);
+    const pick = createDraw(seed, number, `${mix} walk ${attempt}`);
+    const pickPlace = createDraw(seed, isAimed ? 0 : number, `${mix} walk ${attempt}`);
     const steps: Step[] = [];
     for (const [i, own] of lists.entries()) {
       const choose: Choose = (name, values) => {
@@ -349,7 +361,8 @@ export function drawWalk(input: PlanInput, cast: Cast, request: WalkRequest): Tr
         const place = Math.floor(count * pick(`${i}/${name}`));
         return pickOne(values, pick(isSwarm ? `some/${name}/${place}` : `${i}/${name}`));
       };
-      steps.push(drawStep(own, { input, allowed, choose, earlier: steps, pick }));
+      const drawn = shuffle(turned, pickPlace, `${i}/nodes`);
+      steps.push(drawStep(own, { input, allowed, choose, earlier: steps, pick, drawn }));
     }
 
     const all = allowed.faults.includes("upgrade") ? addUpgrades(steps, input, pick) : steps;
@@ -371,9 +384,12 @@ interface StepContext {
   readonly earlier: readonly Step[];
   readonly choose: Choose;
   readonly pick: LabelledDraw;
+  /** All nodes. The first ones are to be away. */
+  readonly drawn: readonly string[];
 }
 
-function drawStep(lists: Lists, { input, allowed, earlier, choose, pick }: StepContext): Step {
+function drawStep(lists: Lists, context: StepContext): Step {
+  const { input, allowed, earlier, choose, pick, drawn } = context;
   const { nodes } = input.test;
   const { actions = [], undoable = [] } = input.database.support.faults;
   const draw = <Name extends keyof Lists>(name: Name, neutral: Lists[Name][number]) =>
@@ -390,7 +406,6 @@ function drawStep(lists: Lists, { input, allowed, earlier, choose, pick }: StepC
 
   // Taking the same node away again would change nothing, so such a step gets other nodes. A
   // read-back asks the node that has missed the most.
-  const drawn = shuffle(nodes, pick, `${earlier.length}/nodes`);
   const behind = until === "read-back" && earlier.find((one) => one.until !== "write")?.away[0];
   let ordered = drawn[0] === earlier.at(-1)?.away[0] ? drawn.toReversed() : drawn;
   if (behind) ordered = [behind, ...drawn.filter((node) => node !== behind)];

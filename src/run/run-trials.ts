@@ -179,12 +179,9 @@ function countAim(run: Run, { aims = [] }: Trial, { untested }: TrialOutcome): T
   const found = soFar && countSituations(soFar)?.situations.find(({ id }) => id === aims[0]);
   if (!found) return undefined;
 
-  // What the trial had to leave out, a second try would leave out too.
+  // What the trial had to leave out is an obstacle too. A try with other nodes may not meet it.
   const { name, count, obstacle, isRuledOut } = found;
-  const [remark] = untested;
-  return remark && obstacle === null
-    ? { name, count, obstacle: remark.why, isRuledOut: true }
-    : { name, count, obstacle, isRuledOut };
+  return { name, count, obstacle: obstacle ?? untested[0]?.why ?? null, isRuledOut };
 }
 
 const needsTakeover = ({ aims }: Trial): boolean => aims?.includes("all-served") === true;

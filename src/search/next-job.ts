@@ -2,7 +2,7 @@
 
 import { minBy, sumBy } from "es-toolkit";
 import { SLOW_DISK } from "../core/trial.js";
-import { type Lack, listLacks, type SearchShare } from "./evidence.js";
+import { excuse, type Lack, listLacks, type SearchShare } from "./evidence.js";
 import { type Job, listClusterRecords, listTrialRecords, type SearchRecord } from "./records.js";
 
 export interface SearchState {
@@ -27,7 +27,10 @@ const TRIAL_MIN_MS = 2000;
  * ask at the same moment get different shares. It is also what a change of the subject is taken to cost.
  */
 const USUAL_TRIAL_MS = 10_000;
-/** How often something that a pass lacks is tried. The last try waits until the machine is quiet. */
+/**
+ * How often something that a pass lacks is tried. The last try waits until the machine is quiet, and
+ * is left out if the database itself was in the way.
+ */
 const TRIES = 3;
 
 /**
@@ -54,7 +57,7 @@ export function chooseJob(state: SearchState): Job | null {
   const isDue = (lack: Lack): boolean => {
     if (hasFailed) return lack.kind === "situation" && lack.tries === 0;
     if (lack.kind === "effect" && lack.effect === SLOW_DISK) return lack.tries === 0;
-    return lack.tries < (isOver ? TRIES : TRIES - 1);
+    return lack.tries < (isOver && excuse(lack) === null ? TRIES : TRIES - 1);
   };
   const isTaken = ({ share }: Lack): boolean =>
     running.some(({ job }) => job.share === share && isNeeded(job));

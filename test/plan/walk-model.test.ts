@@ -153,3 +153,17 @@ test("a walk that is drawn for a fault of its mix has that fault", () => {
     }
   }
 });
+
+test("the second try at a situation takes another node away than the first", () => {
+  for (const resolved of tests.filter(({ test }) => test.nodes.length > 1)) {
+    const cast = createCast(resolved, { leader: null });
+    const property = fc.property(fc.nat(1000), (first) => {
+      const [one, other] = [first, first + 1].map((number) => {
+        const walk = drawWalk(resolved, cast, { mix: "bulk", number, isAimed: true });
+        return walk.lines!.find((line) => line.includes("until snapshot"))!.match(/n\d/)![0];
+      });
+      expect(other).not.toBe(one);
+    });
+    fc.assert(property, { numRuns: rounds(40) });
+  }
+});

@@ -41,7 +41,12 @@ describe.concurrent("with the suite of kvtest init", () => {
 });
 
 /** Runs one test of the store. `definition`: further lines of its definition. */
-async function runTest(test: string, env: { readonly [name: string]: string }, definition = "") {
+async function runTest(
+  test: string,
+  env: { readonly [name: string]: string },
+  definition = "",
+  seed = "1",
+) {
   const dir = await createProject();
   const file = join(dir, "kvtest.config.yaml");
   writeFileSync(
@@ -49,7 +54,7 @@ async function runTest(test: string, env: { readonly [name: string]: string }, d
     readFileSync(file, "utf8").replace("\ndatabase:\n", `\ndatabase:\n  ${definition}\n`),
   );
   appendFileSync(file, `tests: [{ name: this one, retries: 0, ${test} }]\n`);
-  const args = ["ci", "--quiet", "--verbose", "--jobs", "1", "--seed", "1", "--only", "this one"];
+  const args = ["ci", "--quiet", "--verbose", "--jobs", "1", "--seed", seed, "--only", "this one"];
   const { exitCode, output } = await runInProject(dir, args, env);
   return { exitCode, output, verdict: readFileSync(join(dir, "runs/latest/verdict.json"), "utf8") };
 }
@@ -70,9 +75,9 @@ describe.concurrent("without a dump, and although later writes use the same slot
 
   test("replicas that diverge in a partition fail in its row, although a later restart repairs them", async () => {
     const trials = "run: { trials: [n3 isolated, all nodes down] }, expect: [converges]";
-    const { exitCode, output, verdict } = await runTest(trials, {
-      DEFECT: "repairs-only-at-restart",
-    });
+    // With this seed, the trials run in this order.
+    const env = { DEFECT: "repairs-only-at-restart" };
+    const { exitCode, output, verdict } = await runTest(trials, env, "", "4");
     expect(exitCode, output).toBe(1);
     expect(output).toContain('after the trial "n3 isolated"');
     const { columns, rows } = JSON.parse(verdict).table as TrialTable;
@@ -174,9 +179,9 @@ describe.concurrent("a node that stops itself when it has no quorum", () => {
   });
 });
 
-/** Runs one trial of a store with a fixed leader that its definition does not name. */
+/** Runs one trial or mix of a store with a fixed leader that its definition does not name. */
 async function runSuite(
-  run: { readonly trials: string } | { readonly faults: string },
+  trials: string,
   env: { readonly [name: string]: string },
   registers: string | null = "linearizable",
 ) {
@@ -202,7 +207,7 @@ async function runSuite(
   };
   writeFileSync(
     join(dir, "kvtest.config.yaml"),
-    JSON.stringify({ database, run: { rate: 200, ...run } }),
+    JSON.stringify({ database, run: { rate: 200, trials } }),
   );
   const result = await runInProject(dir, ["ci", "--quiet", "--for", "0", "--seed", "1"], env);
   const again = await runInProject(dir, ["check", "runs/latest"]);
@@ -213,28 +218,19 @@ async function runSuite(
 describe.concurrent("a defect that needs a certain situation", () => {
   test.each([
     ["snapshot-misses-last", "bulk"],
+    ["shutdown-clears-log", "busy"],
     ["local-read-after-5s", "long"],
   ])("%s is found by the mix %s, which the correct store passes", async (defect, trials) => {
     const [broken, correct] = await Promise.all([
-      runSuite({ trials }, { BUGS: defect }),
-      runSuite({ trials }, {}),
-    ]);
-    expect([broken.exitCode, correct.exitCode], broken.output + correct.output).toEqual([1, 0]);
-  });
-
-  test("a graceful restart runs the code of a shutdown, and finds the log that it clears", async () => {
-    const faults =
-      "walk with waits of 2000ms; n1 up, graceful restart n1 n2 n3, until write at n2 n3";
-    const [broken, correct] = await Promise.all([
-      runSuite({ faults }, { BUGS: "shutdown-clears-log" }),
-      runSuite({ faults }, {}),
+      runSuite(trials, { BUGS: defect }),
+      runSuite(trials, {}),
     ]);
     expect([broken.exitCode, correct.exitCode], broken.output + correct.output).toEqual([1, 0]);
   });
 
   test("a store with Lamport clocks is not accused of losing the writes that its clocks order first", async () => {
     const { exitCode, output } = await runSuite(
-      { trials: "n1 isolated" },
+      "n1 isolated",
       { MODE: "eventual", CLOCK: "logical" },
       null,
     );
