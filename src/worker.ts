@@ -17,10 +17,7 @@ import {
   type WorkerFunctions,
   type WorkerJob,
 } from "./harness/worker.js";
-import { ClusterKeeper } from "./run/cluster-session.js";
 
-/** The clusters that jobs have left running, by their seats. */
-const keepers = new Map<number, ClusterKeeper>();
 /** The guardian of all clusters, if this worker runs several at once. */
 let guardian: Guardian | undefined;
 
@@ -39,11 +36,8 @@ const functions: WorkerFunctions = {
     }
   },
   abort: (id) => jobs.get(id)?.abort(),
-  release: releaseCluster,
   close() {
-    void Promise.all([...keepers.keys()].map(releaseCluster))
-      .then(() => guardian?.close())
-      .finally(() => process.exit());
+    void Promise.resolve(guardian?.close()).finally(() => process.exit());
   },
 };
 const caller = createBirpc<CallerFunctions, WorkerFunctions>(functions, {
@@ -60,16 +54,10 @@ process.on("uncaughtException", (error) => {
 // The other process has ended, perhaps by SIGKILL.
 process.on("disconnect", () => process.exit());
 
-async function releaseCluster(seat: number): Promise<void> {
-  const keeper = keepers.get(seat);
-  keepers.delete(seat);
-  await keeper?.release();
-}
-
 /** Runs one job. Then the process exits, unless it can take another job. */
 async function work(
   id: number,
-  { test, options, evaluation, seat, needsNewCluster, sharesWorker = false }: WorkerJob,
+  { test, options, evaluation, sharesWorker = false }: WorkerJob,
   { picksTrials, givesWay }: OfferedControls,
 ): Promise<JobOutcome> {
   const aborted = new AbortController();
@@ -82,9 +70,6 @@ async function work(
   const control = { signal, observer, giveWay: givesWay ? giveWay : undefined };
 
   const resolved = await unpackTest(test);
-  const keeper = seat === undefined ? undefined : (keepers.get(seat) ?? new ClusterKeeper());
-  if (seat !== undefined) keepers.set(seat, keeper!);
-  if (needsNewCluster === true) await keeper?.release();
 
   let result;
   if (evaluation === undefined) {
@@ -92,11 +77,11 @@ async function work(
     result = await runResolvedTest(resolved, { ...options, ...control, ...picking });
   } else {
     const { evaluateTest } = await import("./batch/evaluations.js");
-    const runOptions = options && { ...options, ...control, keeper };
+    const runOptions = options && { ...options, ...control };
     result = await evaluateTest(resolved, runOptions, evaluation);
   }
 
-  const takesMore = sharesWorker || test.test.simulated === true || keeper?.hasCluster === true;
+  const takesMore = sharesWorker || test.test.simulated === true;
   const outcome: JobOutcome = { kind: "done", result };
   return takesMore ? outcome : exitWith(outcome);
 }
@@ -136,6 +121,7 @@ const FORWARDED = [
   "clientError",
   "warning",
   "note",
+  "trialEnded",
   "learned",
   "waiting",
   "waitContinues",

@@ -1,17 +1,16 @@
-/** What sweeps and campaigns keep of a run, computed from its history and verdict. */
+/** What sweeps and reruns keep of a run, computed from its history and verdict. */
 
 import { rmSync } from "node:fs";
 import type { CheckerName } from "../../checker/checker-names.js";
 import { judgeWithoutLimits } from "../check/limits.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
-import { hideSecrets } from "../core/secrets.js";
 import type { UsageError } from "../core/usage-error.js";
 import { readHistoryFile } from "../directory/history-file.js";
 import { findHistory, readConfig } from "../directory/run-directory.js";
 import type { RunControls } from "../harness/run-controls.js";
 import { runResolvedTest } from "../harness/run-test.js";
 import type { FinishedRun, JudgedHistory } from "../run/result.js";
-import { summarizeOutcome } from "./campaign/run-outcome.js";
+import { summarizeOutcome } from "./shrink/run-outcome.js";
 import { measureRun } from "./sweep/figures.js";
 
 /** The ways to evaluate a run. Each lists the checkers whose verdicts it needs. */
@@ -21,7 +20,7 @@ export const EVALUATIONS = {
     checkers: ["linearizable", "fresh", "converges", "statistics", "tested"],
     evaluate: measureRun,
   },
-  /** `kvtest campaign` needs only the verdicts of the expectations. */
+  /** A rerun needs only the verdicts of the expectations. */
   outcome: { checkers: [], evaluate: summarizeOutcome },
 } as const satisfies {
   readonly [name: string]: {
@@ -43,12 +42,8 @@ export interface EndedRun<Result> {
   readonly mistake?: UsageError;
   /** The run directory. Runs in memory and failed runs have none. */
   readonly dir: string | null;
-  /** Processor time of a run in memory, duration of any other. */
-  readonly costMs: number;
   /** Why the run broke off, if it did so after it had proven a violation. */
   readonly brokeOff?: string;
-  /** The first exception that a client library threw where no caller could catch it. */
-  readonly thrown?: string;
 }
 
 /** Cuts an error down to what fits into a line of results. */
@@ -71,25 +66,11 @@ export async function evaluateTest(
   // The name comes from `Runner.evaluate`, which accepts only valid ones.
   const { evaluate, checkers } = EVALUATIONS[name as EvaluationName];
   if (options === null) {
-    const before = process.cpuUsage();
-    const result = evaluate(
-      await runResolvedTest(resolved, { out: null, informational: checkers }),
-    );
-    const { user, system } = process.cpuUsage(before);
-    return { result, error: null, dir: null, costMs: (user + system) / 1000 };
+    const run = await runResolvedTest(resolved, { out: null, informational: checkers });
+    return { result: evaluate(run), error: null, dir: null };
   }
 
-  const began = performance.now();
-  let thrown: string | undefined;
-  const observer = {
-    // If this process is killed, its parent must know the directory.
-    ...options.observer,
-    clientError: (_: string, message: string) => {
-      thrown ??= shortenError(hideSecrets(message));
-    },
-  };
-
-  const ended = await runResolvedTest(resolved, { ...options, observer });
+  const ended = await runResolvedTest(resolved, options);
   const { dir, interrupted, verdict } = ended;
   if (interrupted && judgeWithoutLimits(verdict) !== "invalid") {
     rmSync(dir, { recursive: true, force: true });
@@ -100,9 +81,7 @@ export async function evaluateTest(
     result: evaluate({ ...(await readRun(dir)), verdict }),
     error: null,
     dir,
-    costMs: performance.now() - began,
     brokeOff: explainBreak(ended),
-    thrown,
   };
 }
 

@@ -6,13 +6,15 @@
  */
 
 import { Command } from "commander";
+import { uniqBy } from "es-toolkit";
 import { listTrials, selectSuite, WALKING_TIME } from "../batch/ci/select-tests.js";
 import { SUITE_FILES } from "../config/read-file.js";
+import { UsageError } from "./exit.js";
 import { allowOnly } from "./given-options.js";
 import type { CiFlags } from "./run-ci.js";
 
 export function ciCommand(): Command {
-  return new Command()
+  const command = new Command()
     .argument(
       "[suite]",
       `suite file, or a directory with ${SUITE_FILES[0]} or ${SUITE_FILES[4]} (default: .)`,
@@ -30,12 +32,9 @@ export function ciCommand(): Command {
     )
     .option("--fail-fast", "stop at the first violation, and skip the remaining tests")
     .option("--list", "list the tests and their mixes or trials, and run nothing")
-    .option("--seed <n>", "seed for tests without one of their own, or of the only selected test")
-    .option("--junit <file>", "write the results as JUnit XML")
-    .option("--verbose", "print every phase and fault, and the details of tests that pass")
-    .option("--json", "print the results as JSON")
-    .option("--quiet", "print no progress")
-    .option("--out <dir>", "directory for the results", "runs")
+    .option("--seed <n>", "seed for tests without one of their own, or of the only selected test");
+
+  return addResultOptions(command)
     .addHelpText(
       "after",
       `
@@ -43,22 +42,51 @@ Examples:
   kvtest ci
   kvtest ci kvtest.config.yaml --junit kvtest.xml
   kvtest ci --only busy --json
-  kvtest ci --shard 1/3 --fail-fast
+  kvtest ci --shard 1/3 --out results
+  kvtest ci --merge results --junit kvtest.xml
 
+If a part is stopped, the same command continues it.
 In GitHub Actions, failures become annotations and the results a job summary.
 Exit codes: 0 all tests passed, 1 a test failed, 2 a verdict is unknown`,
     )
-    .action(async (file: string | undefined, flags: CiFlags, command: Command) => {
+    .action(async (file: string | undefined, flags: CiFlags) => {
+      if (await mergeIfAsked(command, file)) return;
+
       allowOnly(command, "list", ["only", "shard"]);
       if (flags.list !== true) {
         const { runCi } = await import("./run-ci.js");
-        process.exitCode = await runCi(file, flags);
+        process.exitCode = await runCi(file, flags, () => selectSuite(file, flags));
         return;
       }
 
-      for (const { test } of (await selectSuite(file, flags)).tests) {
+      for (const { test } of uniqBy((await selectSuite(file, flags)).runs, ({ index }) => index)) {
         const trials = listTrials(test).map((name) => `  ${name}`);
         process.stdout.write(`${[test.name, ...trials].join("\n")}\n`);
       }
     });
+}
+
+/** Adds the options that say what becomes of the results of a suite or a campaign. */
+export const addResultOptions = (command: Command): Command =>
+  command
+    .option("--merge <paths...>", "combine the results of all parts, and run nothing")
+    .option("--html <file>", "also write the page to this file")
+    .option("--junit <file>", "write the results as JUnit XML")
+    .option("--verbose", "print every phase and fault, and the details of tests that pass")
+    .option("--json", "print the results as JSON")
+    .option("--quiet", "print no progress")
+    .option("--out <dir>", "directory for the results", "runs");
+
+/** Does what `--merge` asks for. Resolves with false if that option is not given. */
+export async function mergeIfAsked(command: Command, suite: string | undefined): Promise<boolean> {
+  const flags = command.opts<CiFlags>();
+  if (flags.merge === undefined) return false;
+
+  allowOnly(command, "merge", ["html", "junit", "verbose", "json", "quiet"]);
+  if (suite !== undefined) {
+    throw new UsageError("invalid options:", [`${suite}: a suite has no effect with --merge`]);
+  }
+  const { reportMerged } = await import("./run-ci.js");
+  process.exitCode = reportMerged(flags.merge, flags);
+  return true;
 }

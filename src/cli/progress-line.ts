@@ -25,7 +25,7 @@ const PHASES = {
 type Counts = Parameters<RunObserver["progress"]>[0];
 
 export class ProgressLine
-  implements Omit<RunObserver, "cluster" | "learned" | "lateness" | "waiting">
+  implements Omit<RunObserver, "cluster" | "learned" | "lateness" | "waiting" | "trialEnded">
 {
   readonly #quiet: boolean;
   readonly #verbose: boolean;

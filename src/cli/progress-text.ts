@@ -8,6 +8,7 @@ import type { SearchProgress } from "../search/search.js";
 /** Such as `31 trials done, 9 clusters, 40 s left`. After the time, it says what is still missing. */
 export function describeSearch({ trials, clusters, leftMs, missing }: SearchProgress): string {
   const counts = `${formatCount(trials, "trial")} done, ${formatCount(clusters, "cluster")}`;
+  if (leftMs === Infinity) return counts;
   if (leftMs > 0) return `${counts}, ${formatRoughly(leftMs)} left`;
   return missing.length === 0
     ? `${counts}, reading back`

@@ -1,14 +1,18 @@
-/** Runs the suite of `kvtest ci`, and writes its results. `--list` does not load this file. */
+/** Runs the suite of `kvtest ci` or `kvtest campaign`, and writes its results. `--list` does not load this file. */
 
 import { appendFileSync, mkdirSync } from "node:fs";
 import { basename, dirname, resolve } from "node:path";
 import { formatAnnotations, formatSummary } from "../batch/ci/github.js";
 import { formatJunit } from "../batch/ci/junit.js";
+import { mergeParts } from "../batch/ci/merge-parts.js";
+import { judgeSuite } from "../batch/ci/policy.js";
 import type { EndedSuite } from "../batch/ci/run-suite.js";
 import { describeFailure, type TestResult } from "../batch/ci/run-tests.js";
-import { type SelectionOptions, selectSuite } from "../batch/ci/select-tests.js";
+import type { SelectedSuite, SelectionOptions } from "../batch/ci/select-tests.js";
+import { type FinishedSuite, renderSuite } from "../batch/ci/suite-page.js";
 import { findSuiteFile } from "../config/read-file.js";
 import { recordInput, requireNoInput } from "../core/inputs.js";
+import { quoteArgument } from "../core/quote-argument.js";
 import { writeOutput } from "../directory/create-run.js";
 import { describeRunError } from "../harness/worker.js";
 import { runSuite } from "../library/suite.js";
@@ -23,6 +27,8 @@ export interface CiFlags extends SelectionOptions {
   readonly out: string;
   readonly failFast?: boolean;
   readonly list?: boolean;
+  readonly merge?: readonly string[];
+  readonly html?: string;
   readonly junit?: string;
   readonly json?: boolean;
   readonly quiet?: boolean;
@@ -30,13 +36,17 @@ export interface CiFlags extends SelectionOptions {
 }
 
 /** Returns the exit code. An error is also written to the JUnit file, as a test that has failed. */
-export async function runCi(file: string | undefined, flags: CiFlags): Promise<number> {
+export async function runCi(
+  file: string | undefined,
+  flags: CiFlags,
+  select: () => Promise<SelectedSuite>,
+): Promise<number> {
   // A mistake in the options is written to the JUnit file before the suite has been read.
   // Recording the suite as an input now keeps --junit from overwriting it.
   recordInput(findSuiteFile(file ?? ".") ?? "");
   const results: TestResult[] = [];
   try {
-    return await runAndReport(file, flags, results);
+    return await runAndReport(await select(), flags, results);
   } catch (error) {
     writeFiles([...results, describeFailure(describeRunError(error))], file ?? ".", flags);
     throw error;
@@ -48,12 +58,11 @@ export async function runCi(file: string | undefined, flags: CiFlags): Promise<n
  * caller has the results so far even if this function throws.
  */
 async function runAndReport(
-  path: string | undefined,
+  selection: SelectedSuite,
   flags: CiFlags,
   ended: TestResult[],
 ): Promise<number> {
-  const selection = await selectSuite(path, flags);
-  requireNoInput(flags.junit);
+  for (const output of [flags.junit, flags.html]) requireNoInput(output);
   const { suite } = selection;
   const { file } = suite;
 
@@ -108,11 +117,39 @@ async function runAndReport(
     if (outcome.interrupted) writeFiles(state.results, file, flags, state.remainingTrials);
     else writeFiles(results, file, flags, unfinished);
 
+    writeHtml(outcome.finished, flags);
     report(outcome, flags);
+    if (!quiet && (selection.part?.count ?? 1) > 1) {
+      const name = selection.campaign === undefined ? "ci" : "campaign";
+      const merge = `npx kvtest ${name} --merge ${quoteArgument(out)}`;
+      process.stdout.write(`when all parts have finished: ${merge}\n`);
+    }
     return exitCodeOf(outcome.status);
   } finally {
     shutdown.release();
   }
+}
+
+/** Prints the results of all parts as those of one suite. Returns the exit code. */
+export function reportMerged(paths: readonly string[], flags: CiFlags): number {
+  const { header, results } = mergeParts(paths);
+  for (const output of [flags.junit, flags.html]) requireNoInput(output);
+
+  for (const result of flags.json === true ? [] : results) {
+    const { shrunk } = result.attempts.at(-1)!;
+    const text = formatTestResult(result, readTerminalStyle(), flags.verbose);
+    process.stdout.write(`${[text, ...(shrunk ? [formatShrunk(shrunk)] : [])].join("\n")}\n`);
+  }
+  const { file, seed } = header;
+  const merged = { results, seed, interrupted: false };
+  writeFiles(results, file, flags);
+  writeHtml({ ...header, ...merged }, flags);
+  report({ ...merged, suite: { file, tests: [] }, skipped: 0, page: flags.html ?? null }, flags);
+  return exitCodeOf(judgeSuite(results, false));
+}
+
+function writeHtml(finished: FinishedSuite, { html }: CiFlags): void {
+  if (html !== undefined) writeOutput(html, renderSuite(finished, dirname(html)));
 }
 
 function writeJunit(
@@ -142,7 +179,14 @@ function writeFiles(
 
 /** Prints the totals of the suite, and in GitHub Actions the annotations. */
 function report(
-  { results, suite, interrupted, seed, skipped, page }: EndedSuite,
+  {
+    results,
+    suite,
+    interrupted,
+    seed,
+    skipped,
+    page,
+  }: Pick<EndedSuite, "results" | "suite" | "interrupted" | "seed" | "skipped" | "page">,
   flags: CiFlags,
 ): void {
   const countOutcome = (outcome: TestResult["outcome"]): number =>

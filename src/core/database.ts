@@ -82,8 +82,6 @@ export interface ConfiguredDatabase {
    * database need not use its links, so the faults of its tests need no effect.
    */
   writeSchedule?(test: TestSpec): Trial;
-  /** Whether a cluster from `start` can serve several runs. Default: no. */
-  readonly canReconnect?: boolean;
   /**
    * Whether one process can run several clusters. Their clients then share a network, in which a
    * name such as n1 or a fixed port of 127.0.0.1 may lead to another cluster. Default: no.
@@ -304,11 +302,6 @@ export interface StartedDatabase {
    */
   readonly data?: DataCoverage;
   readonly replyForms?: Learned["replyForms"];
-  /**
-   * Makes the clients of another run on this cluster. They see none of the earlier keys. Only with
-   * `canReconnect`.
-   */
-  readonly reconnect?: (context: StartContext) => Promise<StartedDatabase>;
 }
 
 /** How clients use a cluster. */

@@ -4,6 +4,7 @@ import type { Baseline, Failover } from "../../checker/run/run-record.js";
 import type { ScheduleEvent } from "../../nemesis/index.js";
 import type { WaitObserver } from "./log.js";
 import type { TestCluster } from "./test-cluster.js";
+import type { TrialReport } from "./trial.js";
 
 /** What one cluster of a database has shown, so that later clusters need not spend time on it. */
 export interface Learned {
@@ -58,6 +59,8 @@ export interface RunObserver extends ProgressObserver, WaitObserver {
   waiting(): void;
   /** How late the timers of the run have been in the last seconds, on average. */
   lateness(ms: number): void;
+  /** A trial of the test's own plan has ended. */
+  trialEnded(report: TrialReport): void;
   /** A fact that later clusters of the same database need not find out again. */
   learned(facts: Learned): void;
   /**
@@ -78,6 +81,7 @@ export const completeObserver = (given: Partial<RunObserver> = {}): RunObserver 
   waitContinues: (what, timeoutMs) => given.waitContinues?.(what, timeoutMs),
   waitEnded: (what) => given.waitEnded?.(what),
   lateness: (ms) => given.lateness?.(ms),
+  trialEnded: (report) => given.trialEnded?.(report),
   learned: (facts) => given.learned?.(facts),
   progress: (counts) => given.progress?.(counts),
   cluster: (cluster) => given.cluster?.(cluster),

@@ -177,7 +177,6 @@ function configure(
     listFiles,
     removeKeys: (prefix) => removeOwnKeys(written, prefix),
     discardsData: true,
-    canReconnect: attach === undefined && placed.network !== "hosts",
     canShareProcess: isBuiltIn || !runsCodeBesideNodes([written, listActionSteps(written)]),
     async start(context) {
       const { definition } = await findPrograms();
@@ -261,23 +260,19 @@ interface EarlierHarm {
 /**
  * Starts the cluster and connects its clients. If a key or value of the smoke test harms it, a new
  * cluster tries the edge cases one by one to find out which. The run then gets a fresh cluster, and
- * goes on without that edge case. `running` is the cluster of an earlier run, if it is used again.
+ * goes on without that edge case.
  */
 async function startUnharmed(
   chosen: ChosenDatabase,
   context: StartContext,
-  running?: ReachableCluster,
 ): Promise<StartedDatabase> {
   const { observer, failedEdgeCases = [] } = context;
   const canRestart = chosen.definition.attach === undefined && context.hosts === undefined;
   let earlier: EarlierHarm = { harmful: [], exits: null };
   for (;;) {
     // The harm to an earlier cluster must reach the verdict, so a later start is never cancelled.
-    const cluster =
-      earlier.exits === null
-        ? (running ?? (await openCluster(chosen, context)))
-        : await openCluster(chosen, { ...context, cancelStart: undefined });
-    const reconnect = (next: StartContext) => startUnharmed(chosen, next, cluster);
+    const cancelStart = earlier.exits === null ? context.cancelStart : undefined;
+    const cluster = await openCluster(chosen, { ...context, cancelStart });
     const { harm, ...started } = await connectClients(cluster, chosen, context, earlier).catch(
       async (error: unknown) => {
         await cluster.stop();
@@ -298,7 +293,7 @@ async function startUnharmed(
       READ_ONLY.test(harm.why);
     if (isFinal) {
       if (earlier.exits !== null) observer.learned({ failedEdgeCases });
-      return { ...started, exits, reconnect };
+      return { ...started, exits };
     }
 
     // The search for the edge case may take minutes. Other runs go on meanwhile, with plain data.

@@ -30,8 +30,6 @@ export const ADVICE = {
     "If the history lacks something, record one that has it. If the reason names an option, add it. If a search was too long, raise --steps-max.",
   "a-checker-failed":
     "Correct the checker, or report the bug if it is one of kvtest. --json prints its stack trace.",
-  "a-campaign-is-incomplete":
-    "If results are missing, run the same command again. If runs proved nothing, repeat one of them with kvtest run, which says why.",
 } as const;
 
 export type NextStep = keyof typeof ADVICE;

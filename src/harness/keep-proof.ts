@@ -14,7 +14,7 @@ import { describeRunError } from "./worker.js";
  */
 export async function keepProof<Result>(
   { checkers }: ResolvedTest,
-  options: Pick<RunControls, "observer" | "keeper">,
+  options: Pick<RunControls, "observer">,
   run: (observer: RunObserver) => Promise<Result>,
 ): Promise<Result | FinishedRun> {
   const observer = completeObserver(options.observer);
@@ -36,7 +36,6 @@ export async function keepProof<Result>(
 
     const warning = `the run failed after it had found a violation: ${describeRunError(error)}`;
     observer.warning(warning);
-    await options.keeper?.release(dir);
     return { ...judged, dir, interrupted: true, warnings: [warning] };
   }
 }

@@ -15,7 +15,6 @@ export interface RunControls
     | "isAdditional"
     | "messages"
     | "suite"
-    | "keeper"
     | "earlierCommands"
   > {
   /** The directory that gets the run directory. Default: "runs". */

@@ -29,16 +29,6 @@ export interface WorkerJob {
   readonly options: Omit<RunControls, keyof Controls> | null;
   /** What is computed from the run and returned. Default: the result of `runResolvedTest`. */
   readonly evaluation?: string;
-  /**
-   * The run takes over the cluster of the last job with this number, and leaves it running unless it
-   * finds something. Default: it has a cluster of its own.
-   */
-  readonly seat?: number;
-  /**
-   * Whether the kept cluster is replaced first. The worker stays, because it is slow to start. By
-   * default the cluster stays too.
-   */
-  readonly needsNewCluster?: boolean;
   /** Whether the worker has other jobs at the same time, and stays until it is closed. Default: no. */
   readonly sharesWorker?: boolean;
 }
@@ -47,7 +37,6 @@ export interface WorkerJob {
 export interface WorkerFunctions {
   run(id: number, job: WorkerJob, offered: OfferedControls): Promise<JobOutcome>;
   abort(id: number): void;
-  release(seat: number): Promise<void>;
   close(): void;
 }
 
@@ -94,8 +83,8 @@ interface WorkerOptions {
 }
 
 /**
- * A process that runs tests. It takes another job after a simulation, if it keeps a cluster, or if
- * it is shared. Otherwise it ends, and with it whatever a client has left open.
+ * A process that runs tests. It takes another job after a simulation, or if it is shared.
+ * Otherwise it ends, and with it whatever a client has left open.
  */
 export class TestWorker {
   readonly child: Subprocess;
@@ -161,12 +150,7 @@ export class TestWorker {
     }
   }
 
-  /** Stops the cluster of a seat, if it has one. */
-  async release(seat: number): Promise<void> {
-    await Promise.race([this.#rpc.release(seat), this.ended]);
-  }
-
-  /** Ends a worker that has no job, and its clusters. */
+  /** Ends a worker that has no job. */
   async close(): Promise<void> {
     await this.#rpc.close();
     await this.ended;

@@ -86,7 +86,10 @@ export function createStandardPlan({ test, database }: PlanInput, problems: stri
     return {
       kind: "random",
       known: [],
-      needs: findNeeds([], { ...findDrawnNeeds(input, kinds), isRelayed: hasWalks(input) }),
+      needs: {
+        ...findNeeds([], { ...findDrawnNeeds(input, kinds), isRelayed: hasWalks(input) }),
+        isPlain: true,
+      },
       trials: (run) => new PlanProgress(input, run).drawTrials(),
     };
   }
@@ -197,9 +200,9 @@ class PlanProgress {
     if (findCast().failover === undefined && measurement) yield* this.#runTrial(measurement);
 
     const cast = simulated ? shortenForSimulation(findCast(), input) : findCast();
-    const mixes = (hasWalks(input) ? listMixes(input) : []).flatMap(({ name, share }) =>
-      Array<MixName>(2 * share).fill(name),
-    );
+    const mixes = (hasWalks(input) ? listMixes(input) : [])
+      .filter(({ name }) => name !== "data")
+      .flatMap(({ name, share }) => Array<MixName>(2 * share).fill(name));
 
     let walkedMs = 0;
     let turn = 0;

@@ -13,14 +13,13 @@ export const PAGE_FILES = {
   run: "report.html",
   suite: "suite.html",
   sweep: "sweep.html",
-  campaign: "campaign.html",
 } as const;
 
 const truncatedText = (lengthMax: number) =>
   z.string().transform((whole) => truncate(whole, lengthMax));
 
 const pageSummary = z.object({
-  kind: z.enum(["run", "suite", "sweep", "campaign"]),
+  kind: z.enum(["run", "suite", "sweep"]),
   /** The start time in ISO 8601. */
   startedAt: truncatedText(30),
   status: z.enum(["valid", "invalid", "unknown"]),

@@ -5,7 +5,6 @@ import type { CommandEvent } from "../cluster/commands.js";
 import type { RemoteHost } from "../cluster/remote-host.js";
 import type { Learned, RunObserver } from "../core/observer.js";
 import type { SuiteTestReference } from "../core/test-spec.js";
-import type { ClusterKeeper } from "./cluster-session.js";
 
 export interface RunOptions {
   readonly out: string;
@@ -44,11 +43,6 @@ export interface RunOptions {
    * none.
    */
   readonly messages?: MessageRetention;
-  /**
-   * Provides the cluster of the previous run, and keeps the cluster for the next run if this run
-   * finds nothing. Default: the run has a cluster of its own.
-   */
-  readonly keeper?: ClusterKeeper;
   /** For the log: the commands that have prepared the run, such as ssh or podman. Default: none. */
   readonly earlierCommands?: readonly CommandEvent[];
 }

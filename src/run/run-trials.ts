@@ -110,6 +110,9 @@ async function runEachTrial(run: Run): Promise<void> {
     run.onTrials?.(done);
     untested.push(...outcome.untested);
     noteFailover(run, trial, outcome);
+    const { effective, hasRecovered } = outcome;
+    const report = { effects: listEffects(effective), isWhole: hasRecovered };
+    run.observer.trialEnded({ ...report, isLast: !hasRecovered });
 
     const { failover } = run.baseline;
     next = await trials.next({ ...outcome, failover, elapsedMs: time.nowMs() - startMs });

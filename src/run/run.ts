@@ -106,19 +106,18 @@ interface CreatedRun {
   readonly log?: Log;
 }
 
-/** Starts or takes over the cluster, records and judges the history, and cleans up. */
+/** Starts the cluster, records and judges the history, and cleans up. */
 async function runInDirectory(
   { dir, config, keyPrefix, log }: CreatedRun,
   runnable: Runnable,
   options: RunOptions,
 ): Promise<Omit<FinishedRun, "warnings">> {
-  const { out, observer, signal, hosts, keeper } = options;
+  const { out, observer, signal, hosts } = options;
   const { test, plan, database } = runnable;
   const usesKeyPrefix = database.removeKeys !== undefined;
 
   observer.phase("start", dir);
-  const session =
-    (await keeper?.take(out, config, plan.needs)) ?? new ClusterSession(dir, config, plan.needs);
+  const session = new ClusterSession(dir, config);
 
   let messages: readonly RecordedMessage[] = [];
   const activity = usesKeyPrefix && options.messages !== "none" ? new ActivityRecorder() : null;
@@ -126,8 +125,9 @@ async function runInDirectory(
   try {
     const recordMessages = options.messages !== "none";
     const onExchange = activity?.addExchange;
-    const started = await session.connect(database, {
+    const started = await session.start(database, {
       test,
+      needs: plan.needs,
       keyPrefix,
       hosts,
       recordMessages,
@@ -142,14 +142,13 @@ async function runInDirectory(
     });
     observer.cluster(started.cluster);
 
-    const { journal, dir: clusterDir } = session;
+    const { journal } = session;
     const release = async (): Promise<void> => {
       readActivity = activity?.finish();
-      if (keeper === undefined) await session.stop();
-      else session.detach(dir);
+      await session.stop();
     };
     messages = await record(
-      { ...started, dir, clusterDir, config, journal, log, activity, release },
+      { ...started, dir, config, journal, log, activity, release },
       runnable,
       options,
     );
@@ -167,7 +166,6 @@ async function runInDirectory(
   );
   if (log !== undefined) logVerdict(judged.verdict, log);
   const isClean = judged.verdict.status === "valid" && describeLogged(judged.verdict) === null;
-  if (!isClean) await keeper?.release(dir);
 
   const isValid = judged.verdict.status === "valid";
   const leftover = isValid ? ((await database.removeKeys?.(keyPrefix)) ?? null) : null;
@@ -189,13 +187,11 @@ async function runInDirectory(
 
 interface Recording extends StartedDatabase {
   readonly dir: string;
-  /** Where the nodes have their files. */
-  readonly clusterDir: string;
   readonly config: RunConfig;
   readonly journal: UndoJournal;
   readonly log?: Log;
   readonly activity: ActivityRecorder | null;
-  /** Stops the cluster, or leaves it to the next run. */
+  /** Stops the cluster. */
   readonly release: () => Promise<void>;
 }
 
@@ -264,12 +260,10 @@ async function record(
   let cancelCheck = failFast ? time.after(CHECK_MS, checkSoon) : () => undefined;
 
   // The clock of the history starts anew with its first event, after the baseline.
-  const stopActivity = activity?.start(recording.clusterDir, () =>
-    history.events > 0 ? history.now() : -Infinity,
-  );
+  const stopActivity = activity?.start(dir, () => (history.events > 0 ? history.now() : -Infinity));
 
   const logs = new LogWatch({
-    dir: recording.clusterDir,
+    dir,
     nodes: config.database.logs === "failures" ? config.nodes : [],
     forbidden: runnable.database.failOnLog ?? [],
   });

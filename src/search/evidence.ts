@@ -18,6 +18,8 @@ import {
 export interface SearchShare extends Pick<Share, "name" | "share" | "effects"> {
   /** The name of the test that its trials need. A cluster has only one. */
   readonly subject: string;
+  /** Set if its jobs are whole tests: how many of them there are. */
+  readonly count?: number;
 }
 
 /** Something that a pass needs, and that the records do not show. */
@@ -47,9 +49,12 @@ export function listLacks(
 ): readonly Lack[] {
   const trials = listTrialRecords(records);
   const undecided = listClusterRecords(records).filter(({ status }) => status === "unknown");
-  const counted = trials.filter((trial) => !undecided.some((one) => one.cluster === trial.cluster));
+  const uncounted = new Set(undecided.map(({ cluster }) => cluster));
+  const counted = trials.filter(({ cluster }) => !uncounted.has(cluster));
 
   const ofVerdicts = undecided.flatMap((cluster): Lack | [] => {
+    // A drawn test may be unable to decide anything, which says nothing against the database.
+    if (cluster.whole && !cluster.summary?.hasStalled) return [];
     const trial = trials.findLast((one) => one.cluster === cluster.cluster);
     if (trial === undefined) return [];
 
@@ -62,9 +67,11 @@ export function listLacks(
 
   const ofShares = shares.flatMap(({ name: share, subject, effects }): readonly Lack[] => {
     const own = trials.filter((trial) => trial.share === share);
-    const aimed = own.filter((trial) => trial.isAimed && trial.isWhole && counted.includes(trial));
+    const aimed = own.filter((one) => one.isAimed && one.isWhole && !uncounted.has(one.cluster));
     const isReached = aimed.some(({ aim }) => !aim || aim.count > 0 || aim.isRuledOut);
-    const tries = own.filter(({ isAimed }) => isAimed).length;
+    // The trials of a whole test have one number, and are one try.
+    const tried = own.filter(({ isAimed }) => isAimed);
+    const tries = new Set(tried.map(({ cluster, number }) => `${cluster} ${number}`)).size;
     const situation = { kind: "situation", share, tries, aim: aimed.at(-1)?.aim } as const;
 
     // Any trial of the same test may show an effect.
@@ -119,7 +126,8 @@ export function judgeSearch(
   const clusters = listClusterRecords(records);
   const select = (wanted: Validity) => clusters.filter(({ status }) => status === wanted);
   // The trials of a cluster that was stopped before its verdict show nothing.
-  const judged = records.filter((record) => clusters.some((one) => one.cluster === record.cluster));
+  const ended = new Set(clusters.map(({ cluster }) => cluster));
+  const judged = records.filter(({ cluster }) => ended.has(cluster));
   const lacks = listLacks(shares, judged);
   const untested = lacks.flatMap((lack) => excuse(lack) ?? []);
   const conclude = (status: Validity, deciding: readonly ClusterRecord[]): SearchVerdict => ({

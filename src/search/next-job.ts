@@ -1,4 +1,4 @@
-/** Chooses what a free cluster of a gate does next. Pure. */
+/** Chooses what a free cluster of a search does next. Pure. */
 
 import { minBy, sumBy } from "es-toolkit";
 import { SLOW_DISK } from "../core/trial.js";
@@ -18,6 +18,8 @@ export interface SearchState {
   readonly subject: string | null;
   /** Set if that cluster has just started. It then gets no job that would make it end unused. */
   readonly isFirst?: boolean;
+  /** Whether the search uses its time even if it can no longer pass, as a campaign does. */
+  readonly goesOn?: boolean;
 }
 
 /** In less time, a walk would hardly get beyond its first step. */
@@ -39,21 +41,32 @@ const TRIES = 3;
  * cluster ends, and a new one asks again.
  */
 export function chooseJob(state: SearchState): Job | null {
-  const { shares, records, running, leftMs, subject, isFirst = false } = state;
+  const { shares, records, running, leftMs, subject, isFirst = false, goesOn = false } = state;
   if (subject === null && state.others >= countRoom(records)) return null;
 
   const trials = listTrialRecords(records);
-  const jobs = [...trials, ...running.map(({ job }) => job)];
-  const number = (share: string): number =>
-    Math.max(-1, ...jobs.filter((job) => job.share === share).map((job) => job.number)) + 1;
+  // A job whose cluster was killed has left no record, so its number is given out again.
+  const wholes = listClusterRecords(records).flatMap(({ whole }) => whole ?? []);
+  const jobs = [...trials, ...wholes, ...running.map(({ job }) => job)];
+  const number = (share: string): number => {
+    const taken = new Set(jobs.filter((job) => job.share === share).map((job) => job.number));
+    let free = 0;
+    while (taken.has(free)) free++;
+    return free;
+  };
 
   // A second cluster without a verdict settles that there is no pass.
   const lacks = listLacks(shares, records);
-  if (lacks.some(({ kind, tries }) => kind === "verdict" && tries > 0)) return null;
+  const isDoubted = lacks.some(({ kind, tries }) => kind === "verdict" && tries > 0);
+  if (isDoubted && !goesOn) return null;
 
   // After a violation each share still gets its first trial, so that one defect hides no other.
-  const hasFailed = listClusterRecords(records).some(({ status }) => status === "invalid");
-  const isOver = leftMs < TRIAL_MIN_MS || shares.every(({ share }) => share === 0);
+  const hasFailed =
+    isDoubted || listClusterRecords(records).some(({ status }) => status === "invalid");
+  const timed = shares.filter(
+    ({ name, share, count }) => share > 0 && (count === undefined || number(name) < count),
+  );
+  const isOver = leftMs < TRIAL_MIN_MS || timed.length === 0;
   const isDue = (lack: Lack): boolean => {
     if (hasFailed) return lack.kind === "situation" && lack.tries === 0;
     if (lack.kind === "effect" && lack.effect === SLOW_DISK) return lack.tries === 0;
@@ -80,7 +93,7 @@ export function chooseJob(state: SearchState): Job | null {
       effect,
     };
   }
-  if (hasFailed || isOver) return null;
+  if ((hasFailed && !goesOn) || isOver) return null;
 
   const measureUse = ({ name, share }: SearchShare): number => {
     const endedMs = sumBy(trials, (one) => (one.share === name ? one.tookMs : 0));
@@ -90,7 +103,7 @@ export function chooseJob(state: SearchState): Job | null {
     return (endedMs + runningMs + (isOwn(name) ? 0 : USUAL_TRIAL_MS)) / share;
   };
   const behind = minBy(
-    shares.filter(({ name, share }) => share > 0 && (!isFirst || isOwn(name))),
+    timed.filter(({ name }) => !isFirst || isOwn(name)),
     measureUse,
   );
   return behind === undefined ? null : { share: behind.name, number: number(behind.name) };

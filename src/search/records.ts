@@ -3,14 +3,16 @@
  * lines of `results.jsonl`. What runs next and the verdict both follow from them alone.
  */
 
+import type { Outcomes } from "../../checker/run/tested.js";
 import type { Validity } from "../../checker/verdict.js";
 import type { TrialReport } from "../core/trial.js";
+import type { Outline } from "../diagnosis/outline.js";
+import type { TrialTable } from "../diagnosis/trial-table.js";
 import type { TrialRequest } from "../plan/shares.js";
-import type { RunSummary } from "./summary.js";
 
 export const RESULTS_FILE = "results.jsonl";
 
-/** A trial that a cluster is to run. */
+/** A trial that a cluster is to run, or a whole test. */
 export interface Job extends TrialRequest {
   /** The name of its share, which is unique in the search. */
   readonly share: string;
@@ -32,10 +34,47 @@ export interface ClusterRecord {
   readonly because: string;
   /** Whether it failed because of a mistake of the user, such as a wrong definition. */
   readonly isMistake?: boolean;
+  /** Whether the command was interrupted before this cluster had a verdict. */
+  readonly wasInterrupted?: boolean;
   /** The most clusters that ran beside it. */
   readonly neighbours: number;
+  /** For how long the search had run when it ended. */
+  readonly endedMs?: number;
+  /** The job of a cluster that ran a whole test, with that test's own trials. */
+  readonly whole?: Job;
   /** Absent if the cluster failed. */
   readonly summary?: RunSummary;
+}
+
+/** A defect that a run has shown. */
+interface Finding {
+  /** Findings of the same name are taken for one defect. */
+  readonly name: string;
+  /** The checker that found it. */
+  readonly checker: string;
+  readonly title: string;
+  /** Its story or its picture. */
+  readonly lines: readonly string[];
+  readonly hasStory: boolean;
+}
+
+/** One run, as plain data. */
+export interface RunSummary {
+  /** Its folder, or null if that was not kept. */
+  readonly dir: string | null;
+  /** The command that repeats it. */
+  readonly command: string;
+  readonly workload: string;
+  /** The verdict without the limits, which a busy machine can miss. */
+  readonly proven: Validity;
+  readonly outline: Outline;
+  readonly findings: readonly Finding[];
+  readonly table: TrialTable | null;
+  readonly outcomes?: Outcomes;
+  /** The failure that a node has logged, if one has. */
+  readonly logged: string | null;
+  /** Whether the database did not serve again after the faults. */
+  readonly hasStalled: boolean;
 }
 
 export type SearchRecord = TrialRecord | ClusterRecord;
@@ -45,3 +84,10 @@ export const listTrialRecords = (records: readonly SearchRecord[]): readonly Tri
 
 export const listClusterRecords = (records: readonly SearchRecord[]): readonly ClusterRecord[] =>
   records.filter((record) => record.kind === "cluster");
+
+/** Leaves out the clusters that an earlier process did not finish, with their trials. */
+export function keepSettled(records: readonly SearchRecord[]): readonly SearchRecord[] {
+  const settled = listClusterRecords(records).filter(({ wasInterrupted }) => !wasInterrupted);
+  const numbers = new Set(settled.map(({ cluster }) => cluster));
+  return records.filter(({ cluster }) => numbers.has(cluster));
+}

@@ -1,5 +1,5 @@
 /**
- * The file in which a sweep or a campaign records its progress, as lines of JSON. It is only
+ * The file in which a search records its progress, as lines of JSON. It is only
  * appended to, so a process that was killed loses one line at most, and the next one continues from
  * it. Each line has a checksum that covers the one before, so a line that was changed or lost is
  * noticed.

@@ -1,5 +1,5 @@
 /**
- * The search of a gate: a pool of clusters, each of which runs one trial after the other.
+ * The search of a gate or a campaign: a pool of clusters, each of which runs one trial after the other.
  *
  * This file only keeps the records and the time. `next-job.ts` decides what runs, and `evidence.ts`
  * what that proves.
@@ -17,7 +17,13 @@ import type { FinishedRun } from "../run/result.js";
 import { excuse, judgeSearch, listLacks, nameLack } from "./evidence.js";
 import { chooseJob, isNeeded } from "./next-job.js";
 import { type PoolOptions, runPool, type Slot } from "./pool.js";
-import { type Job, listClusterRecords, listTrialRecords, type SearchRecord } from "./records.js";
+import {
+  type Job,
+  keepSettled,
+  listClusterRecords,
+  listTrialRecords,
+  type SearchRecord,
+} from "./records.js";
 import type { SubjectShare } from "./subjects.js";
 import { summarizeRun } from "./summary.js";
 
@@ -36,6 +42,10 @@ export interface SearchOptions extends Pick<PoolOptions<Job>, "jobs" | "out" | "
   readonly forMs: number;
   /** Whether the first violation stops all clusters. */
   readonly failFast: boolean;
+  /** Whether each cluster is the only one that the database can have. */
+  readonly isAttached: boolean;
+  /** The records of an earlier process, from which this search goes on. */
+  readonly earlier: readonly SearchRecord[];
   /** Runs a test on a new cluster. */
   readonly runCluster: (test: ResolvedTest, controls: RunControls) => Promise<FinishedRun>;
   readonly observer: Partial<RunObserver>;
@@ -79,6 +89,8 @@ const AFTER_PROOF_MS = 3000;
 const AGE_MAX_MS = 5 * 60_000;
 /** Of the clusters that have ended in the same way, so many keep their folders. */
 const FOLDERS_MAX = 4;
+/** A campaign that has found something leaves this share of its time for shrinking it. */
+export const SHRINKING_SHARE = 0.2;
 
 interface Cluster {
   readonly number: number;
@@ -90,37 +102,45 @@ interface Cluster {
   /** When that job began. Null while the cluster starts. */
   jobBeganMs: number | null;
   neighbours: number;
+  /** Whether it has left its place to another, because it only waits for its nodes. */
+  isParked: boolean;
 }
 
 class Search {
-  readonly records: SearchRecord[] = [];
+  readonly records: SearchRecord[];
   /** The first error that says what the user has got wrong. */
   mistake: UsageError | null = null;
   readonly #options: SearchOptions;
-  readonly #endMs: number;
+  readonly #beganMs: number;
+  readonly #isCampaign: boolean;
   readonly #clusters = new Set<Cluster>();
-  #started = 0;
+  #started: number;
   /** How long the latest cluster took until its first trial. */
   #startMs = 0;
   /** The cluster that writes a report even if it finds nothing. */
   #reporter: Cluster | null = null;
-  #hasViolation = false;
+  #hasViolation: boolean;
 
   constructor(options: SearchOptions) {
     this.#options = options;
-    this.#endMs = performance.now() + options.forMs;
+    this.records = [...keepSettled(options.earlier)];
+    const clusters = listClusterRecords(this.records);
+    this.#beganMs = performance.now() - (clusters.at(-1)?.endedMs ?? 0);
+    this.#started = options.earlier.reduce((count, one) => Math.max(count, one.cluster + 1), 0);
+    this.#hasViolation = clusters.some(({ status }) => status === "invalid");
+    this.#isCampaign = options.shares.some((share) => "draw" in share);
   }
 
   get #leftMs(): number {
-    return Math.max(0, Math.floor(this.#endMs - performance.now()));
+    const share = this.#isCampaign && this.#hasViolation ? 1 - SHRINKING_SHARE : 1;
+    return Math.max(0, Math.floor(this.#beganMs + share * this.#options.forMs - performance.now()));
   }
 
   /** The next job of a cluster, or for a new one. */
   choose(cluster: Cluster | null): Job | null {
-    const { shares, failFast } = this.#options;
+    const { shares, failFast, isAttached } = this.#options;
     // A database that was already running stays as broken as it is.
-    const canGoOn = !failFast && shares[0]!.resolved.test.database.isAttached !== true;
-    if (this.#hasViolation && !canGoOn) return null;
+    if (this.#hasViolation && (failFast || isAttached)) return null;
 
     const nowMs = performance.now();
     const others = [...this.#clusters].filter((one) => one !== cluster);
@@ -139,14 +159,17 @@ class Search {
       leftMs: this.#leftMs - (cluster === null ? 2 * this.#startMs : 0),
       subject: cluster?.share.subject ?? null,
       isFirst: cluster?.jobBeganMs === null,
+      goesOn: this.#isCampaign,
     });
   }
 
-  /** Stops the clusters that have started in vain, and reports the progress. */
+  /** Stops the clusters that start or wait in vain, and reports the progress. */
   tick(): void {
     const { shares, onProgress } = this.#options;
+    const isDecided = this.#isCampaign && this.#hasViolation && this.#leftMs === 0;
     for (const cluster of this.#clusters) {
-      if (cluster.jobBeganMs === null && this.choose(cluster) === null) cluster.stop.abort();
+      const isUnwanted = cluster.jobBeganMs === null && this.choose(cluster) === null;
+      if (isUnwanted || (isDecided && cluster.isParked)) cluster.stop.abort();
     }
 
     const lacks = listLacks(shares, this.records).filter((lack) => excuse(lack) === null);
@@ -159,7 +182,7 @@ class Search {
   }
 
   async runCluster(job: Job, slot: Slot): Promise<void> {
-    const { runCluster, observer, failFast } = this.#options;
+    const { runCluster, failFast } = this.#options;
     const cluster: Cluster = {
       number: this.#started++,
       share: this.#findShare(job),
@@ -168,6 +191,7 @@ class Search {
       job,
       jobBeganMs: null,
       neighbours: 0,
+      isParked: false,
     };
     this.#clusters.add(cluster);
     for (const one of this.#clusters) {
@@ -175,25 +199,35 @@ class Search {
     }
     this.#reporter ??= cluster;
 
-    // The seed of a cluster draws its requests, and in a simulation its timing.
-    const { resolved } = cluster.share;
-    const seed = (resolved.test.seed + cluster.number) % 2 ** 32;
     const signal = AbortSignal.any([cluster.stop.signal, slot.signal]);
-    const outcome = await runCluster(
-      { ...resolved, test: { ...resolved.test, seed } },
-      {
-        signal,
-        failFast,
-        isAdditional: this.#reporter !== cluster,
-        pickTrial: async (ended) => this.#pick(cluster, slot, ended),
-        observer: {
-          ...completeObserver(observer),
-          waiting: slot.park,
-          lateness: slot.reportLag,
-          violation: (text) => this.#announce(cluster, text),
-        },
+    const observer: RunObserver = {
+      ...completeObserver(this.#options.observer),
+      waiting() {
+        cluster.isParked = true;
+        slot.park();
       },
-    ).catch((error: unknown) => ({ error }));
+      lateness: slot.reportLag,
+      violation: (text) => this.#announce(cluster, text),
+    };
+    const controls = { signal, failFast, observer, isAdditional: this.#reporter !== cluster };
+
+    const { share } = cluster;
+    let running: Promise<FinishedRun>;
+    if ("draw" in share) {
+      const { resolved, command } = share.draw(job.number, this.#leftMs);
+      cluster.jobBeganMs = performance.now();
+      observer.trialEnded = (report) => this.#endTrial(cluster, report);
+      // After a violation a real cluster may be broken, so a new one is more useful.
+      const endsEarly = failFast || !resolved.test.simulated;
+      running = runCluster(resolved, { ...controls, command, failFast: endsEarly });
+    } else {
+      // The seed of a cluster draws its requests, and in a simulation its timing.
+      const { resolved } = share;
+      const test = { ...resolved.test, seed: (resolved.test.seed + cluster.number) % 2 ** 32 };
+      const pickTrial: PickTrial = async (ended) => this.#pick(cluster, slot, ended);
+      running = runCluster({ ...resolved, test }, { ...controls, pickTrial });
+    }
+    const outcome = await running.catch((error: unknown) => ({ error }));
 
     this.#clusters.delete(cluster);
     this.#endCluster(cluster, outcome, signal.aborted);
@@ -218,26 +252,29 @@ class Search {
     }
 
     const { job } = cluster;
-    if (job === null) return null;
+    const share = job && this.#findShare(job);
+    if (job === null || share === null || "draw" in share) return null;
 
     cluster.jobBeganMs = nowMs;
-    const { resolved, own } = this.#findShare(job);
+    const { resolved, own } = share;
     const failover = listTrialRecords(this.records).findLast(
       (one) => one.failover?.state === "known",
     )?.failover;
     const trial = drawTrial(resolved, own, { ...job, failover });
     // The limit of a simulated trial would be in virtual time.
     const isWhole = isNeeded(job) || resolved.test.simulated === true;
-    return {
-      trial: isWhole ? trial : { ...trial, limitMs: Math.max(TICK_MS, this.#leftMs) },
-      failover,
-    };
+    const limitMs = Math.min(AGE_MAX_MS, Math.max(TICK_MS, this.#leftMs));
+    return { trial: isWhole ? trial : { ...trial, limitMs }, failover };
   }
 
-  #endTrial({ number, job, jobBeganMs }: Cluster, ended: TrialReport): void {
+  #endTrial(cluster: Cluster, ended: TrialReport): void {
     const { isLast: _isLast, ...report } = ended;
-    const tookMs = Math.round(performance.now() - jobBeganMs!);
-    this.#record({ kind: "trial", cluster: number, ...job!, ...report, tookMs });
+    const nowMs = performance.now();
+    const tookMs = Math.round(nowMs - cluster.jobBeganMs!);
+    // A whole test aims at no situation, so each of its trials is all that its share asks for.
+    const job = { ...cluster.job!, ...("draw" in cluster.share && { isAimed: true }) };
+    cluster.jobBeganMs = nowMs;
+    this.#record({ kind: "trial", cluster: cluster.number, ...job, ...report, tookMs });
   }
 
   #endCluster(
@@ -257,11 +294,20 @@ class Search {
       if (run !== null) rmSync(run.dir, { recursive: true, force: true });
       return;
     }
-    if (job !== null && jobBeganMs !== null) {
+    const whole = "draw" in cluster.share ? job! : undefined;
+    if (job !== null && jobBeganMs !== null && whole === undefined) {
       this.#endTrial(cluster, { effects: [], isWhole: false, isLast: true });
     }
 
-    const record = { kind: "cluster", cluster: number, neighbours, status } as const;
+    const record = {
+      kind: "cluster",
+      cluster: number,
+      neighbours,
+      status,
+      whole,
+      endedMs: Math.round(performance.now() - this.#beganMs),
+      wasInterrupted: isInterrupted && status === "unknown",
+    } as const;
     if ("error" in outcome) {
       const isMistake = outcome.error instanceof UsageError;
       if (outcome.error instanceof UsageError) this.mistake ??= outcome.error;
@@ -284,11 +330,11 @@ class Search {
   #record(record: SearchRecord): void {
     this.records.push(record);
     this.#options.onRecord(record);
-    if (record.kind === "cluster" && record.status === "unknown" && record.neighbours > 0) {
-      const { isMistake, because } = record;
-      const note = `A cluster that ran beside others has no verdict: ${because}`;
-      if (!isMistake && !this.#options.signal?.aborted) this.#options.observer.note?.(note);
-    }
+    if (record.kind === "trial" || record.status !== "unknown" || record.neighbours === 0) return;
+
+    const { isMistake, wasInterrupted, whole, because } = record;
+    const note = `A cluster that ran beside others has no verdict: ${because}`;
+    if (!isMistake && !wasInterrupted && !whole) this.#options.observer.note?.(note);
   }
 
   /** Passes on the first violation. */

@@ -1,25 +1,50 @@
 /** Joins the shares of the tests that one search covers. Pure. */
 
+import { sumBy } from "es-toolkit";
 import type { Subject } from "../config/further-tests.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import { listShares, type Share } from "../plan/shares.js";
 import type { SearchShare } from "./evidence.js";
 
-export interface SubjectShare extends SearchShare {
+/** A share whose jobs are single trials. Its clusters all have the same test. */
+interface TrialShare extends SearchShare {
   readonly resolved: ResolvedTest;
   readonly own: Share;
 }
 
-/** The shares of all subjects, under names that are unique. */
-export const joinShares = (subjects: readonly Subject[]): readonly SubjectShare[] =>
-  subjects.flatMap(({ prefix, resolved, weight }, index) =>
+/** The tests that a campaign draws. Each runs its own trials, on a cluster of its own. */
+export interface DrawnTests {
+  /** How many there are. It is infinite if only the time limits them. */
+  readonly count: number;
+  /** Draws the test with this number, from 0. It should end within `leftMs`. */
+  readonly draw: (
+    number: number,
+    leftMs: number,
+  ) => { readonly resolved: ResolvedTest; readonly command: string };
+}
+
+export type SubjectShare = TrialShare | (SearchShare & DrawnTests);
+
+const DRAWN = "drawn tests";
+
+/**
+ * The shares of all subjects, under names that are unique. Drawn tests get half of the time. If their
+ * number is limited they get all of it, and the other shares run only what a pass needs.
+ */
+export function joinShares(subjects: readonly Subject[], drawn?: DrawnTests): SubjectShare[] {
+  const shares = subjects.flatMap(({ prefix, resolved, weight }, index) =>
     listShares(resolved).map((own) => ({
       name: prefix + own.name,
       subject: String(index),
-      share: weight * own.share,
+      share: drawn && drawn.count < Infinity ? 0 : weight * own.share,
       // Such a database draws its own faults, and need not feel them.
       effects: resolved.database.writeSchedule ? [] : own.effects,
       resolved,
       own,
     })),
   );
+  if (drawn === undefined) return shares;
+
+  const share = sumBy(shares, (one) => one.share) || 1;
+  return [...shares, { ...drawn, name: DRAWN, subject: DRAWN, share, effects: [] }];
+}

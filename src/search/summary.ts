@@ -2,45 +2,19 @@
 
 import { sumBy, uniqBy } from "es-toolkit";
 import { addTo } from "../../checker/base/lists.js";
+import { formatCount, formatNumber } from "../../checker/base/text.js";
 import { findDetails } from "../../checker/checks.js";
 import { sumReached } from "../../checker/run/situations.js";
 import { describeOutcomes, type Outcomes } from "../../checker/run/tested.js";
-import type { Validity } from "../../checker/verdict.js";
 import { judgeWithoutLimits } from "../check/limits.js";
 import { chooseCommand } from "../core/test-spec.js";
 import { formatFindings, formatTrialTable } from "../diagnosis/diagnosis-text.js";
 import { capitalize, escapeInvisible } from "../diagnosis/format.js";
-import { describeLogged, type Outline, outlineVerdict } from "../diagnosis/outline.js";
+import { describeLogged, outlineVerdict } from "../diagnosis/outline.js";
 import { joinScorecards, type Scorecard } from "../diagnosis/scorecard.js";
 import { joinTables, type TrialTable } from "../diagnosis/trial-table.js";
 import type { FinishedRun } from "../run/result.js";
-
-/** A defect that a run has shown. */
-interface Finding {
-  /** Findings of the same name are taken for one defect. */
-  readonly name: string;
-  readonly title: string;
-  /** Its story or its picture. */
-  readonly lines: readonly string[];
-  readonly hasStory: boolean;
-}
-
-/** One run, as plain data. */
-export interface RunSummary {
-  /** Its folder, or null if that was not kept. */
-  readonly dir: string | null;
-  /** The command that repeats it. */
-  readonly command: string;
-  readonly workload: string;
-  /** The verdict without the limits, which a busy machine can miss. */
-  readonly proven: Validity;
-  readonly outline: Outline;
-  readonly findings: readonly Finding[];
-  readonly table: TrialTable | null;
-  readonly outcomes?: Outcomes;
-  /** The failure that a node has logged, if one has. */
-  readonly logged: string | null;
-}
+import type { ClusterRecord, RunSummary } from "./records.js";
 
 /** The width of the lines of a finding. */
 const FINDING_COLUMNS = 87;
@@ -56,6 +30,7 @@ export function summarizeRun(run: FinishedRun): RunSummary {
     outline: outlineVerdict(run),
     findings: violations.map((one) => ({
       name: one.symptom ?? one.violation.pattern,
+      checker: one.violation.checker,
       title: one.violation.title,
       lines: formatFindings([one], FINDING_COLUMNS),
       hasStory: one.story !== undefined,
@@ -63,6 +38,7 @@ export function summarizeRun(run: FinishedRun): RunSummary {
     table,
     outcomes: findDetails(verdict.verdicts, "tested")?.outcomes,
     logged: describeLogged(verdict),
+    hasStalled: findDetails(verdict.verdicts, "completed")?.recovered === false,
   };
 }
 
@@ -78,7 +54,7 @@ export function joinRuns(all: readonly RunSummary[], deciding: readonly RunSumma
   const { dir, command, proven, outline } = sorted[0]!;
 
   const findings = uniqBy(
-    sorted.flatMap((run) => run.findings),
+    sorted.flatMap((run) => run.findings.map((one) => ({ ...one, run }))),
     ({ name }) => name,
   );
   const table = joinTables(all.map((run) => run.table));
@@ -94,6 +70,7 @@ export function joinRuns(all: readonly RunSummary[], deciding: readonly RunSumma
       ...findings.flatMap((one, i) => [
         `${i + 1}. ${escapeInvisible(capitalize(one.title))}`,
         ...one.lines.map((line) => line && `   ${line}`),
+        ...(one.run.command === command ? [] : [`   reproduce this one: ${one.run.command}`, ""]),
       ]),
       ...formatTrialTable(findings.length > 0 ? keepFailedTrials(table) : table),
     ],
@@ -109,6 +86,48 @@ export function joinRuns(all: readonly RunSummary[], deciding: readonly RunSumma
     },
   };
 }
+
+/**
+ * Tells the clusters of a search as one run. One of `deciding` must have a summary. Drawn tests promise
+ * different things, so those that have passed add only to the counts.
+ */
+export function joinClusters(all: readonly ClusterRecord[], deciding: readonly ClusterRecord[]) {
+  const listSummaries = (clusters: readonly ClusterRecord[]): readonly RunSummary[] =>
+    clusters.flatMap(({ summary }) => summary ?? []);
+  const isTold = ({ whole, status }: ClusterRecord): boolean => !whole || status !== "valid";
+  const told = deciding.some(isTold) ? deciding.filter(isTold) : deciding.slice(0, 1);
+  const counted = all.filter((one) => one.status !== "unknown" || deciding.includes(one));
+  const joined = joinRuns(
+    listSummaries(counted.filter((one) => !one.whole || told.includes(one))),
+    listSummaries(told),
+  );
+
+  const drawn = all.filter(({ whole }) => whole !== undefined);
+  const workloads = new Set(listSummaries(drawn).map(({ workload }) => workload));
+  const ofDrawn = `${formatCount(drawn.length, "drawn test")} with ${formatCount(workloads.size, "workload")}; `;
+  const undecided = drawn.filter((one) => !counted.includes(one));
+  const untested = undecided.slice(0, 1).map(({ because, summary }) => ({
+    what: [`${formatNumber(undecided.length)} of the drawn tests`],
+    why: `no verdict, as in ${summary?.command ?? "one that did not start"}: ${because}`,
+  }));
+  return {
+    ...joined,
+    // What the nodes have logged counts even if the trials of their cluster do not.
+    logged: [...new Set(all.flatMap(({ summary }) => summary?.logged ?? []))],
+    outline: {
+      ...joined.outline,
+      outcomes: (drawn.length > 0 ? ofDrawn : "") + sumOutcomes(listSummaries(counted)),
+      reached: sumReached(listSummaries(counted).map(({ outline }) => outline.reached)),
+      untested: [...untested, ...joined.outline.untested],
+    },
+  };
+}
+
+/** A campaign may have thousands of clusters, and the reason of each has its own figures. */
+const REASONS_MAX = 20;
+
+export const joinReasons = (verdicts: readonly { readonly because: string }[]): string =>
+  [...new Set(verdicts.map(({ because }) => because))].slice(0, REASONS_MAX).join(" ");
 
 /** Each workload has its own rows. Those of all but the first begin with its name. */
 function joinWorkloads(runs: readonly RunSummary[]): Scorecard {

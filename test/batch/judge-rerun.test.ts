@@ -2,21 +2,20 @@
 
 import { expect, test } from "vitest";
 import type { SituationCount } from "../../checker/run/situation-count.js";
-import type { FoundViolation, RunOutcome } from "../../src/batch/campaign/run-outcome.js";
 import { judgeRerun, listSeen } from "../../src/batch/shrink/repeat-test.js";
+import type { FoundViolation, RunOutcome } from "../../src/batch/shrink/run-outcome.js";
 
-const found = (...symptoms: string[]) => ({ title: symptoms[0], symptoms }) as FoundViolation;
+const found = (...symptoms: string[]) =>
+  ({ title: symptoms[0], symptoms }) as Partial<FoundViolation> as FoundViolation;
 const violation = found("lost write", "stale read");
 
-function judge(
-  outcome: Partial<RunOutcome>,
-  exercised: Partial<RunOutcome["exercised"]> = {},
-): string {
+function judge(outcome: Partial<RunOutcome>): string {
   const run = {
     status: "valid",
     because: "a reason",
     violations: [],
-    exercised: { idle: {}, faults: {}, reached: null, ...exercised },
+    idle: [],
+    reached: null,
     ...outcome,
   };
   const { result, text } = judgeRerun({ result: run as RunOutcome, error: null }, { violation });
@@ -39,11 +38,10 @@ test("a run that failed or has no verdict does not pass", () => {
   expect(result.text).toMatchInlineSnapshot(`"the run failed: no port"`);
 });
 
-test("each kind of fault must have had an effect at least once", () => {
-  expect(judge({}, { idle: { pause: 1 }, faults: { kill: 1 } })).toMatchInlineSnapshot(
+test("each kind of fault must have had an effect", () => {
+  expect(judge({ idle: ["pause"] })).toMatchInlineSnapshot(
     `"missed: The fault pause had no effect."`,
   );
-  expect(judge({}, { idle: { pause: 1 }, faults: { pause: 1 } })).toBe("passed: ");
 });
 
 const MISSED = 'missed: In "outages", it never happened that others took over.';
@@ -67,11 +65,11 @@ test.each<[string, Partial<SituationCount>, string]>([
     trials: ["outages"],
   };
 
-  expect(judge({}, { reached: { situations: [{ ...aim, ...change }] } })).toBe(expected);
+  expect(judge({ reached: { situations: [{ ...aim, ...change }] } })).toBe(expected);
 });
 
 test("a rerun went through only the situations that were counted in it", () => {
-  const listOf = (reached: object | null) => listSeen({ exercised: { reached } } as RunOutcome);
+  const listOf = (reached: object | null) => listSeen({ reached } as RunOutcome);
   const situations = [
     { id: "failover", count: 1 },
     { id: "conflict", count: 0 },

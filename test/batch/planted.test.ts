@@ -1,11 +1,11 @@
 /** Shrinks the trials of a planted bug. They are simulated, so that the result is deterministic. */
 
 import { afterAll, expect, test } from "vitest";
-import { summarizeOutcome } from "../../src/batch/campaign/run-outcome.js";
 import { Runner } from "../../src/batch/runner.js";
 import { listEpisodes } from "../../src/batch/shrink/fewer-trials.js";
 import { createRerunLoop } from "../../src/batch/shrink/repeat-test.js";
 import { makeReruns } from "../../src/batch/shrink/reruns.js";
+import { summarizeOutcome } from "../../src/batch/shrink/run-outcome.js";
 import { createPlan } from "../../src/config/choose-plan.js";
 import { diagnose } from "../../src/diagnosis/violations.js";
 import { runResolvedTest } from "../../src/harness/run-test.js";
@@ -41,7 +41,6 @@ test("walks shrink to a few steps, which show the bug and which the correct stor
     lastFaults: violation.lastFaults,
     before: null,
     failFast: false,
-    rerunsMax: 4,
     repeat: createRerunLoop(broken, { runner, violation, kept: { out: freshDir() }, jobs: 1 }),
   });
   const { series, hit } = shortest!;

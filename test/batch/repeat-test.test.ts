@@ -3,9 +3,9 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { type RunOutcome, summarizeOutcome } from "../../src/batch/campaign/run-outcome.js";
 import { withRunner } from "../../src/batch/runner.js";
 import { createRerunLoop, judgeRerun, type Rerun } from "../../src/batch/shrink/repeat-test.js";
+import { type RunOutcome, summarizeOutcome } from "../../src/batch/shrink/run-outcome.js";
 import { createPlan } from "../../src/config/choose-plan.js";
 import { runResolvedTest } from "../../src/harness/run-test.js";
 import { freshDir } from "../cli/kvtest.js";
@@ -63,7 +63,7 @@ test("stale reads that a loss does not explain are another violation, although b
 test("a rerun passes only with a verdict, and if its faults had an effect", async () => {
   const stale = await simulate(LATE_FOLLOWERS);
   const valid = await simulate({ faults: "at 1s kill n2 for 0.2s" });
-  const idle = { ...valid, exercised: { ...valid.exercised, idle: { pause: 1 } } };
+  const idle = { ...valid, idle: ["pause"] };
   const silent = await simulate({ rate: "0" });
 
   expect([valid, idle, silent].map((one) => judge(one, stale))).toEqual([
@@ -82,9 +82,7 @@ longTest("each rerun has the next seed, also when it continues earlier reruns", 
   const reruns: Rerun[] = [];
 
   await withRunner({ label: "reruns", signal: new AbortController().signal }, async (runner) => {
-    // The first rerun is no hit, so that the second one keeps its folder.
-    const listFindings = ({ violations }: RunOutcome) => (reruns.length === 0 ? [] : violations);
-    const repeat = createRerunLoop(resolved, { runner, violation, kept, jobs: 1, listFindings });
+    const repeat = createRerunLoop(resolved, { runner, violation, kept, jobs: 1 });
     for (const count of [1, 3]) {
       await repeat({
         take: () => (reruns.length < count ? series : undefined),
@@ -95,6 +93,16 @@ longTest("each rerun has the next seed, also when it continues earlier reruns", 
 
   expect(reruns.map(({ seed }) => seed)).toEqual([7, 8, 9]);
   // The folder shows that the seed has reached the run itself.
-  const config: unknown = JSON.parse(readFileSync(join(reruns[1]!.dir!, "config.json"), "utf8"));
-  expect(config).toMatchObject({ seed: 8 });
+  const config: unknown = JSON.parse(readFileSync(join(reruns[0]!.dir!, "config.json"), "utf8"));
+  expect(config).toMatchObject({ seed: 7 });
+  expect(new Set(reruns.map(({ finding }) => finding!.cause)).size).toBe(3);
+});
+
+test("a kind of fault is idle only if none of its faults had an effect", async () => {
+  // Followers send nothing to each other.
+  const idle = "at 1s delay n2 > n3 latency=5ms for 100ms";
+  const effective = "at 1.2s delay n1 > n2 latency=5ms for 300ms";
+
+  expect((await simulate({ faults: idle })).idle).toEqual(["delay"]);
+  expect((await simulate({ faults: `${idle}; ${effective}` })).idle).toEqual([]);
 });

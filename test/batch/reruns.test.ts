@@ -170,7 +170,6 @@ test.each<[string, string, Script, string]>([
   ["no rerun has a verdict", "u", {}, "unknown after 10"],
   ["every other rerun has no verdict", "pu", { before: BEFORE }, "unknown after 10"],
   ["any violation is enough", "po", { before: BEFORE, failFast: true }, "invalid after 2"],
-  ["only three are allowed", "s", { rerunsMax: 3 }, "invalid after 3"],
   ["the search is interrupted", "pp!", {}, "unknown after 2"],
 ])("the reruns end in time if %s", async (_, letters, script, expected) => {
   const { status, tally } = await play(letters, script);

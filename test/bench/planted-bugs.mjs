@@ -56,11 +56,11 @@ try {
       encoding: "utf8",
     });
     if (!stdout.startsWith("{")) throw new Error(stderr);
-    const report = JSON.parse(stdout);
-    const [found] = report.tests[0].violations;
-    if (found === undefined) missed.push(name);
+    const { outcome, attempts } = JSON.parse(stdout).results[0];
+    const { outline, tookMs } = attempts[0];
+    if (outcome !== "fail") missed.push(name);
     console.log(
-      `${name}: ${found?.title ?? "missed"}, ${report.runs} runs, ${(report.costMs / 1000).toFixed(1)} s`,
+      `${name}: ${outcome === "fail" ? outline.title : "missed"}, ${(tookMs / 1000).toFixed(1)} s`,
     );
   }
 } finally {

@@ -78,16 +78,9 @@ test("an exception in a callback of a client library makes its operation indefin
   expect(listProcesses(dir)).toEqual([]);
 });
 
-test("a campaign shows an exception in a callback of a client library, in its summary and on its page", async () => {
-  const dir = project("");
-  const { stdout } = await kvtest(
-    ["campaign", "kvtest.config.mjs", "--runs", "1", "--html", "page.html"],
-    dir,
-  );
-  const shown =
-    "uncaught exceptions in the client library in 1 run, for example: bug in a callback";
-  expect(stdout).toContain(shown);
-  expect(readFileSync(join(dir, "page.html"), "utf8").replaceAll("\u00a0", " ")).toContain(shown);
+test("a campaign shows an exception in a callback of a client library", async () => {
+  const { stderr } = await kvtest(["campaign", "kvtest.config.mjs", "--runs", "1"], project(""));
+  expect(stderr).toMatch(/uncaught exception in the client library.*bug in a callback/);
 });
 
 test("an uncaught exception outside of clients ends kvtest with 255, and no node is left", async () => {

@@ -67,7 +67,7 @@ test.each([
   "sweep --simulate --db-bin /opt",
   "sweep --resume x --nodes 3",
   "campaign --merge x --runs 3",
-  "campaign --shard 1/2 --out x --html x.html",
+  "ci --merge x --shard 1/2",
   "ci --list --junit x.xml",
   "doctor --via {}",
   "report --json",

@@ -1,12 +1,21 @@
 /** No output of a command replaces one of its inputs. */
 
-import { cpSync, linkSync, mkdirSync, readFileSync, symlinkSync, writeFileSync } from "node:fs";
+import {
+  cpSync,
+  linkSync,
+  mkdirSync,
+  readFileSync,
+  renameSync,
+  symlinkSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
 import { beforeAll, expect, test } from "vitest";
 import { listOwnFiles } from "../../nemesis/host/files.js";
 import { longTest } from "../support/long-tests.js";
 import { freshDir, kvtest, kvtestHere, program } from "./kvtest.js";
+import { readResultFiles } from "./suite-results.js";
 
 /** A stale read, so that the refusal has to win over exit code 1. */
 const HISTORY = `{"client":0,"op":"write","key":"x","value":3,"start":10,"end":25}
@@ -39,10 +48,9 @@ beforeAll(async () => {
   mkdirSync(join(template, "jepsen"));
   for (const [name, text] of Object.entries(FILES)) writeFileSync(join(template, name), text);
   await kvtestHere(`run ${SIMULATE}`.split(" "), template);
-  await kvtestHere(
-    `campaign ${SIMULATE} --nemesis pause --runs 1 --jobs 1 --out results`.split(" "),
-    template,
-  );
+  const faults = ["--faults", "at 0.2s pause n2 for 0.2s"];
+  await kvtestHere([...`campaign ${SIMULATE} --runs 1 --out all`.split(" "), ...faults], template);
+  renameSync(readResultFiles(join(template, "all"))[0]!.dir, join(template, "results"));
 });
 
 function createProject(): string {
@@ -91,8 +99,8 @@ test.each([
   "ci --junit kvtest.config.yaml --seed wrong",
   "ci --junit store.mjs",
   "campaign --runs 1 --html kvtest.config.yaml",
-  "campaign --merge results --html results/results-1-of-1.jsonl",
-  `campaign ${SIMULATE} --runs 1 --known failures.jsonl --html page.html`,
+  "campaign --merge results --html results/results.jsonl",
+  "ci --merge results --junit results/results.jsonl",
 ])("kvtest %s is refused, and writes nothing", async (line) => {
   const dir = createProject();
   await expectRefusal(dir, () => kvtestHere(line.split(" "), dir));

@@ -81,7 +81,7 @@ test.concurrent.each([
   ["run", WAIT],
   ["ci --jobs 1", WAIT],
   ["sweep --rate 10,20", /1\/2 rate=10 · waiting for the nodes to be ready/],
-  ["campaign --for 10m --jobs 1", /searching for 10m/],
+  ["campaign --for 10m --jobs 1", WAIT],
   ["maelstrom test -w echo --bin deaf.cjs --node-count 1 --time-limit 600", /^ +\d+ s {2}running/],
   ["check history.jsonl --map blocks.mjs", /checking the history/],
   ["convert history.jsonl history.edn --map blocks.mjs", /converting the history/],

@@ -52,17 +52,17 @@ test("a run whose process dies after a violation fails its test, and is not retr
   expect(JSON.parse(stdout)).toMatchObject({ results: [{ attempts: [{ verdict: "invalid" }] }] });
 });
 
-test.each([
-  ["ci", "out"],
-  ["campaign kvtest.config.yaml --runs 1", "out/runs"],
-])("kvtest %s keeps the violation of a run that is interrupted", async (command, runs) => {
-  const dir = createQuirkyProject("ignores-updates", { rest: ENDLESS });
-  const running = kvtest([...command.split(" "), "--out", "out"], dir);
-  await awaitViolation(join(dir, runs));
-  running.kill("SIGTERM");
+test.each(["ci", "campaign kvtest.config.yaml --runs 1"])(
+  "kvtest %s keeps the violation of a run that is interrupted",
+  async (command) => {
+    const dir = createQuirkyProject("ignores-updates", { rest: ENDLESS });
+    const running = kvtest([...command.split(" "), "--out", "out"], dir);
+    await awaitViolation(join(dir, "out"));
+    running.kill("SIGTERM");
 
-  expect((await running).exitCode).toBe(1);
-});
+    expect((await running).exitCode).toBe(1);
+  },
+);
 
 test("--fail-fast does not wait for a cluster that is still starting", async () => {
   const [port] = await findFreePorts(1);

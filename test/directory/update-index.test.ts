@@ -57,15 +57,11 @@ test("the index lists the pages that exist, newest first, with their times and r
   const out = freshDir();
   addRun(out, "a", { kind: "sweep", startedAt: "2020-03-01T00:00:00.000Z" });
   addRun(out, "b");
-  addRun(out, "c", { kind: "campaign", startedAt: "2020-02-01T00:00:00.000Z" });
+  addRun(out, "c", { kind: "suite", startedAt: "2020-02-01T00:00:00.000Z" });
   symlinkSync("b", join(out, "latest"));
   mkdirSync(join(out, "other"));
   expect(update(out)).toEqual([]);
-  expect(linksOf(readIndex(out))).toEqual([
-    "./a/sweep.html",
-    "./c/campaign.html",
-    "./b/report.html",
-  ]);
+  expect(linksOf(readIndex(out))).toEqual(["./a/sweep.html", "./c/suite.html", "./b/report.html"]);
   for (const text of [
     "Invalid: lost writes",
     "nats 2.10",

@@ -248,5 +248,6 @@ test("a campaign reports harmful data once, and goes on without it", async () =>
   });
 
   expect(exitCode, output).toBe(1);
-  expect(output).toMatch(/1 of 2 runs violated.*broke a node/);
+  expect(output.match(/^ +\d\. \w.*broke a node/gm), output).toHaveLength(1);
+  expect(output).toMatch(/2 drawn tests/);
 });

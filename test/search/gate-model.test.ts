@@ -1,5 +1,5 @@
 /**
- * The scheduler and the verdict of a gate, on generated pools in virtual time. The clusters are made
+ * The scheduler and the verdict of a search, on generated pools in virtual time. The clusters are made
  * up: each trial takes a drawn time, and a store either reaches what a share needs or never does.
  */
 
@@ -7,7 +7,14 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { judgeSearch, type SearchShare } from "../../src/search/evidence.js";
 import { chooseJob, isNeeded } from "../../src/search/next-job.js";
-import type { Job, SearchRecord, TrialRecord } from "../../src/search/records.js";
+import {
+  type Job,
+  keepSettled,
+  listClusterRecords,
+  type RunSummary,
+  type SearchRecord,
+  type TrialRecord,
+} from "../../src/search/records.js";
 import { rounds } from "../support/rounds.js";
 
 interface ModelShare extends SearchShare {
@@ -284,4 +291,55 @@ test("a situation that the database has prevented is listed as not tested", () =
     status: "valid",
     untested: [{ why: "no write succeeded" }],
   });
+});
+
+const DRAWN = { name: "drawn", subject: "drawn", share: 1, effects: [] };
+
+type Ending = "valid" | "invalid" | "undecidable" | "stalled" | "killed";
+
+/** Runs drawn tests one after the other. Each ends as `endings` says, and later ones are valid. */
+function runCampaign(count: number, endings: readonly Ending[]) {
+  const shares = [{ ...DRAWN, count }];
+  let records: readonly SearchRecord[] = [];
+  const state = { shares, running: [], others: 0, leftMs: Infinity, subject: null, goesOn: true };
+
+  for (let cluster = 0, job; (job = chooseJob({ ...state, records })); cluster++) {
+    const ending = endings[cluster] ?? "valid";
+    const status = ending === "valid" || ending === "invalid" ? ending : "unknown";
+    const trial = { ...TRIAL, ...job, cluster, isAimed: true, isWhole: ending !== "stalled" };
+    const summary = { hasStalled: ending === "stalled" } as RunSummary;
+    const ended = { ...NO_START, cluster, status, neighbours: 0, whole: job, summary } as const;
+    records = keepSettled([...records, trial, trial, ...(ending === "killed" ? [] : [ended])]);
+  }
+  return { clusters: listClusterRecords(records), status: judgeSearch(shares, records).status };
+}
+
+test("a campaign runs each drawn test once whatever it finds, and a stall that recurs is no pass", () => {
+  const ending = fc.constantFrom<Ending>("valid", "invalid", "undecidable", "stalled", "killed");
+  const seen = new Set<string>();
+  const check = (count: number, endings: readonly Ending[]): void => {
+    const { clusters, status } = runCampaign(count, endings);
+    const firsts = clusters.filter(({ whole }) => !whole!.isRepeated);
+    expect(firsts.slice(0, count).map(({ whole }) => whole!.number)).toEqual([
+      ...Array(count).keys(),
+    ]);
+
+    const has = (wanted: string, number?: number): boolean =>
+      clusters.some(
+        (one) => one.status === wanted && (number ?? one.whole!.number) === one.whole!.number,
+      );
+    const isDoubted = clusters.some(
+      ({ summary, whole }) => summary!.hasStalled && !has("valid", whole!.number),
+    );
+    const passed = has("valid") && !isDoubted ? "valid" : "unknown";
+    expect(status).toBe(has("invalid") ? "invalid" : passed);
+    seen.add(status);
+  };
+  fc.assert(
+    fc.property(fc.integer({ min: 1, max: 6 }), fc.array(ending, { maxLength: 6 }), check),
+    {
+      numRuns: rounds(1500),
+    },
+  );
+  expect(seen.size).toBe(3);
 });

@@ -6,12 +6,12 @@
 
 import { spawn } from "node:child_process";
 import { once } from "node:events";
-import { chmodSync, existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
+import { chmodSync, mkdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { execa } from "execa";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import type { CampaignReport } from "../../src/batch/campaign/campaign-report.js";
 import { freshDir, kvtest, listProcesses, program, repoRoot, until } from "../cli/kvtest.js";
+import { listDrawnClusters, readResultFiles } from "../cli/suite-results.js";
 
 /** Prints "up", and ends with standard input. */
 const SCRIPT = `
@@ -114,10 +114,9 @@ function readScript(): string {
   return script.replaceAll("16", "4").replace("0-15", "0-3");
 }
 
-const blocksOf = (part: number): number => {
-  const file = join(dir, `results/results-${part}-of-4.jsonl`);
-  return existsSync(file) ? readFileSync(file, "utf8").split("\n").length - 2 : 0;
-};
+const countRecords = (part: number): number =>
+  readResultFiles(join(dir, "results")).find(({ header }) => header.part.index === part - 1)
+    ?.records.length ?? 0;
 
 test("requeued tasks and tasks of a killed node continue, and the campaign is complete", async () => {
   const bin = join(dir, "node_modules/.bin");
@@ -130,23 +129,21 @@ test("requeued tasks and tasks of a killed node continue, and the campaign is co
   );
   writeFileSync(join(dir, "campaign.sh"), readScript());
 
-  const submitted = await slurm.run("sbatch", "--parsable", "campaign.sh", "--runs", "2000");
+  const submitted = await slurm.run("sbatch", "--parsable", "campaign.sh", "--runs", "400");
   await until(
-    "both nodes have finished blocks",
-    () => [blocksOf(1), blocksOf(2)],
+    "both nodes have records",
+    () => [countRecords(1), countRecords(2)],
     (found) => Math.min(...found) >= 1,
   );
   await slurm.run("scontrol", "requeue", `${submitted}_0`);
-  const before = blocksOf(2);
+  const before = countRecords(2);
   await slurm.run("pkill", "-KILL", "-f", "^unshare .* -N a2");
   const running = () => slurm.run("squeue", "-h", "-r", "-o", "%K %T %N");
   await until("all tasks have ended", running, (tasks) => tasks === "", 1_200_000);
-  expect(blocksOf(2)).toBeGreaterThan(before);
+  expect(countRecords(2)).toBeGreaterThan(before);
 
   const { exitCode, stdout } = await kvtest(["campaign", "--merge", "results", "--json"], dir);
-  const report = JSON.parse(stdout) as CampaignReport;
-  expect(report.problems).toEqual([]);
-  expect(report.tests).toMatchObject([{ name: "raft", runs: 2000, invalid: 0 }]);
-  expect(exitCode).toBe(0);
+  expect(exitCode, stdout).toBe(0);
+  expect(listDrawnClusters(join(dir, "results"))).toHaveLength(400);
   expect(listProcesses(dir)).toEqual([]);
 });

@@ -5,8 +5,8 @@
 
 import { execa } from "execa";
 import { expect, test } from "vitest";
-import type { CampaignReport } from "../../src/batch/campaign/campaign-report.js";
 import { freshDir, kvtest, program } from "../cli/kvtest.js";
+import { listDrawnClusters } from "../cli/suite-results.js";
 import { ALL_BUGS, buildKvtest } from "../reference/server/hunt/variants.js";
 import { rounds } from "../support/rounds.js";
 
@@ -19,15 +19,16 @@ const RUNS = rounds(100);
 const dir = freshDir();
 
 async function campaign(main: string, ...options: readonly string[]) {
-  const words = [main, "campaign", "--simulate", "--fail-fast", "--json", ...options];
+  const out = freshDir();
+  const words = [main, "campaign", "--simulate", "--fail-fast", "--out", out, ...options];
   const { exitCode, stdout } = await execa(process.execPath, words, { cwd: dir, reject: false });
-  return { exitCode, report: JSON.parse(stdout) as CampaignReport };
+  return { exitCode, stdout, drawn: listDrawnClusters(out) };
 }
 
 test("what a campaign finds with a planted bug is a violation that the same test does not have without it", async () => {
   let checked = 0;
   for (const { name } of ALL_BUGS) {
-    const { report } = await campaign(
+    const { drawn } = await campaign(
       buildKvtest(name, dir),
       "--set",
       `bug=${name}`,
@@ -36,10 +37,12 @@ test("what a campaign finds with a planted bug is a violation that the same test
       "--jobs",
       "1",
     );
-    const { violations, error } = report.tests[0]!;
-    expect(error, name).toBeNull();
-    for (const { failures } of violations) {
-      const words = failures[0]!.command.replace(` --set bug=${name}`, "").split(" ").slice(2);
+    expect(
+      drawn.filter(({ summary }) => summary === undefined),
+      name,
+    ).toEqual([]);
+    for (const { summary } of drawn.filter(({ status }) => status === "invalid")) {
+      const words = summary!.command.replace(` --set bug=${name}`, "").split(" ").slice(2);
       expect([0, 2], words.join(" ")).toContain((await kvtest(words, dir)).exitCode);
       checked++;
     }
@@ -49,14 +52,14 @@ test("what a campaign finds with a planted bug is a violation that the same test
 
 test("without a bug, thousands of drawn tests pass, and few prove nothing", async () => {
   const seed = String(Date.now() % 2 ** 31);
-  const { exitCode, report } = await campaign(
+  const { exitCode, stdout, drawn } = await campaign(
     program,
     "--runs",
     String(rounds(3000)),
     "--seed",
     seed,
   );
-  expect(exitCode, JSON.stringify(report.tests, null, 1)).toBe(0);
-  const { runs, inconclusive, unknown } = report.tests[0]!;
-  expect((inconclusive + unknown) / runs).toBeLessThanOrEqual(0.05);
+  expect(exitCode, stdout).toBe(0);
+  const undecided = drawn.filter(({ status }) => status === "unknown");
+  expect(undecided.length / drawn.length).toBeLessThanOrEqual(0.05);
 });

@@ -11,8 +11,8 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
-import type { CampaignReport } from "../../src/batch/campaign/campaign-report.js";
 import { freshDir, kvtest, repoRoot } from "../cli/kvtest.js";
+import { readResultFiles } from "../cli/suite-results.js";
 import { rounds } from "../support/rounds.js";
 import { install, type Version } from "./versions.js";
 
@@ -119,23 +119,25 @@ async function search(options: string, version: Version | null, symptom: RegExp,
       out,
     );
     if (!stdout.startsWith("{")) throw new Error(stderr);
-    const { runs, valid, invalid, error, violations } = (JSON.parse(stdout) as CampaignReport)
-      .tests[0]!;
-    console.log(
-      `${options}: ${runs} runs, ${valid} valid, ${invalid} invalid, exit code ${exitCode}, in ${out}`,
+    const clusters = readResultFiles(out)
+      .flatMap(({ records }) => records)
+      .filter((record) => record.kind === "cluster");
+    console.log(`${options}: ${clusters.length} clusters, exit code ${exitCode}, in ${out}`);
+    if (clusters.every(({ summary }) => summary === undefined)) throw new Error(stdout);
+
+    const findings = clusters.flatMap(({ summary, endedMs = 0 }) =>
+      (summary?.findings ?? []).map((one) => ({ ...one, endedMs, command: summary!.command })),
     );
-    if (valid + invalid === 0 && error !== null) throw new Error(error);
-    for (const { checker, title, foundAfterMs, failures } of violations) {
-      console.log(`${checker}: ${title}\n${failures[0]?.command}`);
-      if (symptom.test(`${checker}: ${title}`)) {
-        return { foundMs: usedMs + foundAfterMs, others, exitCode };
-      }
+    for (const { checker, title, endedMs, command } of findings) {
+      console.log(`${checker}: ${title}\n${command}`);
+      if (symptom.test(`${checker}: ${title}`))
+        return { foundMs: usedMs + endedMs, others, exitCode };
       others.push(`${checker}: ${title}`);
     }
-    if (violations.length === 0 || performance.now() - startMs >= budgetMs) {
+    if (findings.length === 0 || performance.now() - startMs >= budgetMs) {
       return { foundMs: null, others, exitCode };
     }
-    seed += runs;
+    seed += clusters.length;
   }
 }
 

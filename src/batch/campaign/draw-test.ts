@@ -55,7 +55,7 @@ const ATTEMPTS_MAX = 100;
 const EVEN_ATTEMPTS = 10;
 
 /** What a campaign asks of the test of one seed. */
-export interface DrawRequest {
+interface DrawRequest {
   readonly seed: number;
   /** The time that is left, ms. It shortens a real run. Default: enough. */
   readonly leftMs?: number;
@@ -417,7 +417,7 @@ type ChosenFault = Pick<PossibleFault, "params"> & { readonly kind: string };
 const SCRIPTED_SHARE = 0.6;
 
 /** A shorter run would hardly get beyond its first trial. */
-export const RUN_MIN_MS = 5000;
+const RUN_MIN_MS = 5000;
 
 /** Draws each item with the probability `rate`, and at least one if there is any. */
 function drawSome<T>(

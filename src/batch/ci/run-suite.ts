@@ -1,11 +1,17 @@
-/** Runs a suite and writes its page. */
+/** Runs a suite or a campaign, and writes its results and its page. */
 
 import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { formatSuiteCommand, type SuiteTest } from "../../config/suite.js";
 import { completeObserver } from "../../core/observer.js";
+import { readVersionOfKvtest } from "../../core/version.js";
 import { createDirectory, formatRunId } from "../../directory/create-run.js";
 import { requireResourcesOfAll } from "../../harness/requirements.js";
+import { PAGE_FILES } from "../../report/page-summary.js";
+import { WHOLE } from "../../search/part.js";
+import { readProgramState } from "../../search/program-state.js";
+import { RESULTS_FILE } from "../../search/records.js";
+import { openResults } from "../../search/results-file.js";
 import { judgeSuite } from "./policy.js";
 import {
   describeFailure,
@@ -16,6 +22,7 @@ import {
 } from "./run-tests.js";
 import { listTrials, type SelectedSuite } from "./select-tests.js";
 import { writeSuitePage } from "./suite-page.js";
+import { findDifference, findUnfinished, namePart, type SuiteHeader } from "./suite-results.js";
 
 /** What a suite has come to, were it to end now. */
 export interface SuiteState {
@@ -44,12 +51,11 @@ const INTERRUPTED = "kvtest was interrupted before this test ended";
 
 /** @throws UsageError if the machine cannot run a test, or a test turns out to have a mistake */
 export async function runSelectedSuite(selected: SelectedSuite, controls: SuiteControls) {
-  const { suite, seed, tests, repeat, jobs, forMs } = selected;
+  const { suite, seed, jobs, forMs, campaign } = selected;
   const { out, signal, observer = {} } = controls;
   const { file } = suite;
-  const startedAt = new Date();
   const command = (test: SuiteTest, testSeed: number): string =>
-    `${formatSuiteCommand({ file, test: test.name })} --seed ${testSeed}`;
+    campaign ?? `${formatSuiteCommand({ file, test: test.name })} --seed ${testSeed}`;
 
   const runs = [...selected.runs];
   const ended: TestResult[] = [];
@@ -77,15 +83,20 @@ export async function runSelectedSuite(selected: SelectedSuite, controls: SuiteC
   };
 
   const { note } = completeObserver(controls.runObserver);
-  await requireResourcesOfAll(
-    tests.map(({ test }) => test.resolved),
-    note,
-  );
-  const dir = join(out, createDirectory(out, formatRunId(startedAt, ["suite"])));
+  await requireResourcesOfAll([...new Set(runs.map(({ test }) => test.resolved))], note);
+  const { header, earlier } = findFolder(selected, out);
+  const dir = earlier?.dir ?? header.dir;
+  const append = openResults(join(dir, RESULTS_FILE));
+  if (earlier === null) append(header);
+  else note(`continuing the results in ${dir}`);
+
   const results = await runTests({
     ...controls,
     tests: runs,
     file,
+    isCampaign: campaign !== undefined,
+    earlier,
+    append,
     jobs,
     forMs,
     command,
@@ -107,7 +118,7 @@ export async function runSelectedSuite(selected: SelectedSuite, controls: SuiteC
       end(result) {
         if (!signal.aborted) remaining[ended.length] = [];
         ended.push(result);
-        if (result.outcome === "fail" && repeat === 1) dropFurtherRuns(result);
+        if (result.outcome === "fail" && !selected.repeatsFailed) dropFurtherRuns(result);
         observer.end?.(result);
         controls.onChange?.(describeState());
       },
@@ -115,18 +126,54 @@ export async function runSelectedSuite(selected: SelectedSuite, controls: SuiteC
   });
 
   const interrupted = signal.aborted;
-  const finished = { file, startedAt, seed, tests, results, interrupted };
+  if (!interrupted) append({ kind: "end" });
+  const tests = header.tests.filter(({ index }) =>
+    selected.runs.some((run) => run.index === index),
+  );
+  const finished = { ...header, tests, results, interrupted };
   return {
     status: judgeSuite(results, interrupted),
     suite,
     seed,
+    finished,
     results,
     interrupted,
-    page: writeSuitePage(dir, finished, { warning: controls.warn }),
+    page: writeSuitePage(join(dir, PAGE_FILES.suite), finished, { warning: controls.warn }),
     skipped: selected.testsOfPart.filter(
       ({ index }) => !results.some((result) => result.index === index),
     ).length,
     unfinished: listUnfinished().map(({ test }) => test.name),
     state: describeState(),
   };
+}
+
+/** Finds the unfinished results of the same part, or else creates a folder for new ones. */
+function findFolder({ suite, seed, named, part, options, campaign }: SelectedSuite, out: string) {
+  const startedAt = new Date();
+  const databases = named.map(({ test }) => test.resolved.database);
+  const header: SuiteHeader = {
+    kind: "header",
+    version: readVersionOfKvtest(),
+    startedAt: startedAt.toISOString(),
+    dir: "",
+    file: suite.file,
+    seed,
+    part: part ?? WHOLE,
+    program: part === null ? undefined : readProgramState(databases, suite.file),
+    options,
+    tests: named.map(({ index, test: { name, expect, expected, unknown, resolved } }) => {
+      const { database, nemesis } = resolved.test;
+      const title = database.title ?? database.name;
+      return { name, index, expect, expected, unknown, database: title, faults: nemesis.faults };
+    }),
+  };
+
+  const earlier = part && findUnfinished(out, part);
+  if (earlier?.header.seed === seed && findDifference(earlier.header, header) === null) {
+    return { header: earlier.header, earlier };
+  }
+
+  const words = [campaign === undefined ? "suite" : "campaign", ...(part ? [namePart(part)] : [])];
+  const dir = join(out, createDirectory(out, formatRunId(startedAt, words)));
+  return { header: { ...header, dir }, earlier: null };
 }

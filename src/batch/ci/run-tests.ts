@@ -8,6 +8,7 @@ import { listSubjects } from "../../config/further-tests.js";
 import { readRecordedTest, restoreRecorded } from "../../config/recorded.js";
 import { withSeed } from "../../config/resolve-test.js";
 import type { SuiteTest } from "../../config/suite.js";
+import { needsLoad } from "../../core/expectation.js";
 import { completeObserver, type RunObserver } from "../../core/observer.js";
 import type { ResolvedTest } from "../../core/resolved-test.js";
 import { hideInCommand } from "../../core/secrets.js";
@@ -19,11 +20,10 @@ import type { RunControls } from "../../harness/run-controls.js";
 import { describeRunError } from "../../harness/worker.js";
 import type { FinishedRun } from "../../run/result.js";
 import { judgeSearch, type SearchVerdict } from "../../search/evidence.js";
-import { listClusterRecords, RESULTS_FILE } from "../../search/records.js";
-import { openResults } from "../../search/results-file.js";
-import { runSearch, type SearchOptions } from "../../search/search.js";
-import { joinShares } from "../../search/subjects.js";
-import { joinRuns, summarizeRun } from "../../search/summary.js";
+import { listClusterRecords } from "../../search/records.js";
+import { runSearch, type SearchOptions, SHRINKING_SHARE } from "../../search/search.js";
+import { type DrawnTests, joinShares } from "../../search/subjects.js";
+import { joinClusters, joinReasons, joinRuns, summarizeRun } from "../../search/summary.js";
 import { readRun } from "../evaluations.js";
 import { limitJobs, type Runner, withRunner } from "../runner.js";
 import { repeatViolation } from "../shrink/repeat-violation.js";
@@ -36,6 +36,7 @@ import {
   shouldRetry,
   type TestOutcome,
 } from "./policy.js";
+import type { SuiteFile, TestRecord } from "./suite-results.js";
 
 export interface TestResult {
   readonly name: string;
@@ -65,6 +66,8 @@ export interface SelectedTest {
   readonly test: SuiteTest;
   /** The seed of the first attempt. */
   readonly seed: number;
+  /** In a campaign, the tests that are drawn besides. */
+  readonly drawn?: DrawnTests;
 }
 
 export interface RunTestsOptions extends Pick<SearchOptions, "jobs" | "forMs" | "onProgress"> {
@@ -72,6 +75,11 @@ export interface RunTestsOptions extends Pick<SearchOptions, "jobs" | "forMs" | 
   readonly tests: readonly SelectedTest[];
   /** The suite file as the user named it. */
   readonly file: string;
+  readonly isCampaign: boolean;
+  /** What an earlier process has recorded of these tests. */
+  readonly earlier: Pick<SuiteFile, "results" | "open"> | null;
+  /** Adds a line to the file of results. */
+  readonly append: (line: object) => void;
   /** Whether a run ends at its first violation, and the suite at its first failed test. */
   readonly failFast: boolean;
   readonly out: string;
@@ -126,11 +134,22 @@ export const runTests = (options: RunTestsOptions): Promise<readonly TestResult[
 async function runInTurn(runner: Runner, options: RunTestsOptions): Promise<readonly TestResult[]> {
   const results: TestResult[] = [];
   const failoversMs = new Map<number, number>();
-  for (const { index, test, seed } of options.tests) {
+  for (const selected of options.tests) {
+    const { index, test } = selected;
+    const recorded = options.earlier?.results[results.length];
+    if (recorded !== undefined) {
+      results.push(recorded);
+      options.observer.end(recorded);
+      if (options.failFast && recorded.outcome === "fail") break;
+      continue;
+    }
+
+    // Only the first test that has not ended can have records.
+    const open = results.length === options.earlier?.results.length ? options.earlier.open : [];
     const attempts: Attempt[] = [];
     while (!options.signal.aborted) {
       options.observer.begin(test, index, attempts.length + 1);
-      const input = { runner, index, test, seed, failoversMs, earlier: attempts.length };
+      const input = { ...selected, runner, failoversMs, open, earlier: attempts.length };
       attempts.push(await runAttempt(input, options));
       if (!shouldRetry(test, attempts)) break;
     }
@@ -144,25 +163,29 @@ async function runInTurn(runner: Runner, options: RunTestsOptions): Promise<read
     const result: TestResult = { name, index, expected, expect, outcome, because, flaky, attempts };
     results.push(result);
     options.observer.end(result);
-    if (options.failFast && outcome === "fail") break;
 
     // A search that has failed early uses the rest of its time to shrink the walk.
     const { nemesis, database } = test.resolved.test;
-    const leftMs = nemesis.search && expected === "valid" ? options.forMs - last.tookMs : 0;
-    const canShrink =
-      leftMs > 0 && last.hasStory && !database.isAttached && !options.signal.aborted;
-    const shrunk = canShrink ? await shrinkWalk(test, { ...last, leftMs }, options) : null;
+    const reservedMs = options.isCampaign ? SHRINKING_SHARE * last.tookMs : Infinity;
+    const leftMs = Math.min(options.forMs - last.tookMs, reservedMs / (1 - SHRINKING_SHARE));
+    const isSearch = nemesis.search === true || selected.drawn !== undefined;
+    const isWanted = isSearch && expected === "valid" && !options.failFast && leftMs > 0;
+    const canShrink = last.hasStory && !database.isAttached && !options.signal.aborted;
+    const shrunk =
+      isWanted && canShrink ? await shrinkWalk(test, { ...last, leftMs }, options) : null;
     if (shrunk !== null) {
       attempts.splice(-1, 1, { ...last, shrunk });
       options.observer.shrunk?.(shrunk);
     }
+    options.append({ kind: "result", result });
+    if (options.failFast && outcome === "fail") break;
   }
   return results;
 }
 
 /** Returns null if no walk has failed again in time. Whatever happens here, the test stays failed. */
 async function shrinkWalk(
-  { resolved }: SuiteTest,
+  { name, resolved }: SuiteTest,
   { dir, command, leftMs }: Attempt & { readonly leftMs: number },
   options: RunTestsOptions,
 ): Promise<NonNullable<Attempt["shrunk"]> | null> {
@@ -180,6 +203,8 @@ async function shrinkWalk(
       jobs: options.jobs,
       signal: AbortSignal.any([options.signal, overdue.signal]),
       onProgress: (progress) => options.observer.shrinking?.(progress),
+      onRerun: ({ result, text, seed }) =>
+        options.append({ kind: "rerun", test: name, seed, result, text }),
       observer: { warning },
     });
     if (story.length > 0) return { story, dir: shortest!.hit.dir };
@@ -198,6 +223,8 @@ async function shrinkWalk(
 
 interface AttemptInput extends SelectedTest {
   readonly runner: Runner;
+  /** What an earlier process has recorded of this test. */
+  readonly open: readonly TestRecord[];
   /** The number of previous attempts. */
   readonly earlier: number;
   /** The failovers that tests with a written walk have measured, by the index of the test. */
@@ -216,12 +243,15 @@ async function runAttempt(input: AttemptInput, options: RunTestsOptions): Promis
   try {
     const resolved = withSeed(test.resolved, seed);
     const { file, out, signal, failFast, runObserver: observer } = options;
-    const common = { out, command, suite: { file, test: test.name }, signal, failFast, observer };
-    const run: RunCluster = (variant, own) => runner.run(variant, { ...common, ...own });
+    const suite = options.isCampaign ? undefined : { file, test: test.name };
+    const common = { out, command, suite, signal, failFast, observer };
+    const run: RunCluster = (variant, own) =>
+      runner.run(variant, { ...common, ...own }, own !== undefined);
 
-    const { status, because, ...joined } = resolved.test.nemesis.search
-      ? await search({ ...test, resolved }, run, options)
-      : joinWorst(await runUndivided(resolved, run, input));
+    const { status, because, ...joined } =
+      resolved.test.nemesis.search || input.drawn
+        ? await search({ ...input, seed, test: { ...test, resolved } }, run, options)
+        : joinWorst(await runUndivided(resolved, run, input));
     if (joined.dir !== null) updateLatestLink(out, relative(out, joined.dir));
     // Only a violation is repeated by the run of one cluster.
     const own = joined.verdict === "invalid" ? joined.command : command;
@@ -249,59 +279,58 @@ type RunCluster = (test: ResolvedTest, controls?: RunControls) => Promise<Finish
  * Runs a search, and tells its clusters as one run.
  * @throws Error if it is undecided because a cluster has failed
  */
-async function search(test: SuiteTest, run: RunCluster, options: RunTestsOptions) {
+async function search(input: AttemptInput, run: RunCluster, options: RunTestsOptions) {
+  const { test, seed, drawn, open } = input;
   const { resolved, expected } = test;
-  const { subjects, untested } = listSubjects(resolved);
+  const { subjects, untested } = resolved.test.nemesis.search
+    ? listSubjects(resolved)
+    : { subjects: [], untested: [] };
   // A known bug is one of the test itself, and one proof of it is enough.
-  const shares = joinShares(subjects.filter(({ prefix }) => expected === "valid" || prefix === ""));
+  const own = subjects.filter(({ prefix }) => expected === "valid" || prefix === "");
+  const shares = joinShares(own, drawn);
   const out = join(options.dir, CLUSTERS_DIR);
   mkdirSync(out, { recursive: true });
 
-  const append = openResults(join(options.dir, RESULTS_FILE));
+  // Limits on latency would be missed beside other clusters.
+  const hasLoadLimits = resolved.test.limits?.some(needsLoad) === true;
   const records = await runSearch({
     ...options,
     shares,
     out,
-    jobs: await limitJobs(resolved, options.jobs),
+    earlier: open.filter((record) => record.seed === seed),
+    jobs: await limitJobs(resolved, options.jobs ?? (hasLoadLimits ? 1 : null)),
+    isAttached: resolved.test.database.isAttached === true,
     failFast: options.failFast || expected === "invalid",
     observer: options.runObserver,
     runCluster: (subject, controls) => run(subject, { ...controls, out }),
-    onRecord: (record) => append({ test: test.name, seed: resolved.test.seed, ...record }),
+    onRecord: (record) => options.append({ test: test.name, seed, ...record }),
   });
 
   const verdict = judgeSearch(shares, records);
   const clusters = listClusterRecords(records).toSorted((a, b) => a.cluster - b.cluster);
-  const counted = clusters.filter(
-    (one) => one.status !== "unknown" || verdict.deciding.includes(one),
+  const deciding = clusters.filter((one) =>
+    verdict.missing ? one.status !== "unknown" : verdict.deciding.includes(one),
   );
-  const deciding = verdict.missing
-    ? counted
-    : counted.filter((one) => verdict.deciding.includes(one));
-  const because = [...new Set(deciding.map((one) => one.because))].join(" ");
+  const because = joinReasons(deciding);
   if (!deciding.some(({ summary }) => summary)) {
-    throw new Error(verdict.missing?.because ?? because);
+    throw new Error(because || (clusters.at(-1)?.because ?? verdict.missing?.because));
   }
 
-  const joined = joinRuns(
-    counted.flatMap(({ summary }) => summary ?? []),
-    deciding.flatMap(({ summary }) => summary ?? []),
-  );
-  // What the nodes have logged counts even if the trials of their cluster do not.
-  const logged = [...new Set(clusters.flatMap(({ summary }) => summary?.logged ?? []))];
+  const joined = joinClusters(clusters, deciding);
   const missing = verdict.status === "valid" ? findUntestedPromise(resolved) : verdict.missing;
   if (missing !== undefined) {
     const { nextStep, because: reason } = missing;
     const outline = { ...joined.outline, title: "neither passed nor failed", reason, nextStep };
     const unknown = { status: "unknown", verdict: "unknown", because: reason } as const;
-    return { ...joined, ...unknown, logged, outline: { ...outline, untested: [] } };
+    return { ...joined, ...unknown, outline: { ...outline, untested: [] } };
   }
 
   const remarks = verdict.status === "valid" ? [...untested, ...verdict.untested] : [];
   const uncounted: readonly Remark[] =
     verdict.status === "valid" && needsRelay(resolved) ? [UNCOUNTED_MESSAGES] : [];
-  const own = [...remarks, ...uncounted].map(({ what, why }) => ({ what: [what], why }));
-  const outline = { ...joined.outline, untested: [...joined.outline.untested, ...own] };
-  return { ...joined, status: verdict.status, because, logged, outline };
+  const more = [...remarks, ...uncounted].map(({ what, why }) => ({ what: [what], why }));
+  const outline = { ...joined.outline, untested: [...joined.outline.untested, ...more] };
+  return { ...joined, status: verdict.status, because, outline };
 }
 
 /** Whether walks would cut between two messages, if the network could count them. */
@@ -344,7 +373,7 @@ async function runUndivided(
 function joinWorst(runs: readonly FinishedRun[]) {
   const status = worstValidity(runs.map(({ verdict }) => verdict));
   const worst = runs.filter(({ verdict }) => verdict.status === status);
-  const because = [...new Set(worst.map(({ verdict }) => verdict.because))].join(" ");
+  const because = joinReasons(worst.map(({ verdict }) => verdict));
   return { ...joinRuns(runs.map(summarizeRun), worst.map(summarizeRun)), status, because };
 }
 

@@ -5,13 +5,13 @@ import { createPlan } from "../../config/choose-plan.js";
 import { listSubjects } from "../../config/further-tests.js";
 import { withOptions } from "../../config/options.js";
 import { resolveTest } from "../../config/resolve-test.js";
-import { loadSuite, type SuiteTest } from "../../config/suite.js";
+import { loadSuite, type Suite, type SuiteTest } from "../../config/suite.js";
 import { UsageError } from "../../core/usage-error.js";
 import { duration, integer, parseValue } from "../../option.js";
+import { COUNT_VARIABLE, type Part, readPart, WHOLE } from "../../search/part.js";
 import { joinShares } from "../../search/subjects.js";
-import type { Part } from "../campaign/campaign-file.js";
-import { readPart } from "../campaign/campaign-part.js";
 import type { SelectedTest } from "./run-tests.js";
+import { findUnfinished } from "./suite-results.js";
 
 /** The options of `kvtest ci` that say what runs. They have not been validated. */
 export interface SelectionOptions {
@@ -21,21 +21,47 @@ export interface SelectionOptions {
   readonly jobs?: string | number;
   readonly shard?: string;
   readonly seed?: string | number;
+  readonly out?: string;
 }
 
 /** How long each search draws trials by default. */
 export const WALKING_TIME = "1m";
 
-export type SelectedSuite = Awaited<ReturnType<typeof selectSuite>>;
+/** What a suite or a campaign runs. */
+export interface SelectedSuite {
+  readonly suite: Suite;
+  readonly seed: number;
+  /** The tests that are selected, in all parts together. */
+  readonly named: readonly SelectedTest[];
+  /** Those of them that this part runs, each as often as it is to run. */
+  readonly runs: readonly SelectedTest[];
+  /** The tests that this part would run if all were selected. */
+  readonly testsOfPart: readonly SelectedTest[];
+  /** Whether a test that has failed still gets its further runs. */
+  readonly repeatsFailed: boolean;
+  readonly jobs: number | null;
+  /** How long each search draws trials. */
+  readonly forMs: number;
+  /** Null if the work is not divided. A part continues its unfinished results. */
+  readonly part: Part | null;
+  /** The options that all parts must have in common, as words. */
+  readonly options: readonly string[];
+  /** The command line that repeats a campaign. A suite has one for each test. */
+  readonly campaign?: string;
+}
 
 /**
  * Loads the suite in a file or a directory, and applies the options. Starts nothing.
  * @throws UsageError with all problems, or if no test is left
  */
-export async function selectSuite(path: string | undefined, flags: SelectionOptions) {
-  const seed = parseSeed(flags.seed);
-  const suite = await loadSuite(path, seed);
+export async function selectSuite(
+  path: string | undefined,
+  flags: SelectionOptions,
+): Promise<SelectedSuite> {
   const { repeat, part, jobs, forMs } = parseSelection(flags);
+  const unfinished = part && findUnfinished(flags.out ?? "runs", part);
+  const seed = parseSeed(flags.seed ?? unfinished?.header.seed);
+  const suite = await loadSuite(path, seed);
 
   const allTests = suite.tests.map((test, index) => ({
     index,
@@ -49,10 +75,10 @@ export async function selectSuite(path: string | undefined, flags: SelectionOpti
       `no test contains --only "${flags.only}" (expected part of: ${names})`,
     ]);
   }
-  const tests = selectPart(named, part);
+  const tests = selectPart(named, part ?? WHOLE);
   if (tests.length === 0) {
     throw new UsageError("no test selected:", [
-      `--shard ${flags.shard}: no test is left for this part (use fewer parts)`,
+      `--shard ${flags.shard ?? "from the environment"}: no test is left for this part (use fewer parts)`,
     ]);
   }
 
@@ -62,8 +88,20 @@ export async function selectSuite(path: string | undefined, flags: SelectionOpti
     ),
   );
 
-  const testsOfPart = selectPart(allTests, part);
-  return { suite, seed, tests, runs, testsOfPart, repeat, jobs, forMs };
+  const testsOfPart = selectPart(allTests, part ?? WHOLE);
+  const options = ["--for", `${forMs}ms`, "--runs", String(repeat)];
+  return {
+    suite,
+    seed,
+    named,
+    runs,
+    testsOfPart,
+    repeatsFailed: repeat > 1,
+    jobs,
+    forMs,
+    part,
+    options,
+  };
 }
 
 /**
@@ -76,7 +114,7 @@ function selectPart(tests: readonly SelectedTest[], part: Part): readonly Select
     if (!test.resolved.test.nemesis.search) {
       return index % part.count === part.index ? selected : [];
     }
-    return { ...selected, seed: (seed + part.index * SEEDS_PER_PART) % 2 ** 32 };
+    return { ...selected, seed: findSeedOfPart(seed, part) };
   });
 }
 
@@ -141,13 +179,16 @@ const SEEDS_PER_REPETITION = 101;
 /** Likewise, this exceeds the seeds of all repetitions. */
 const SEEDS_PER_PART = 1_000_003;
 
+export const findSeedOfPart = (seed: number, { index }: Part): number =>
+  (seed + index * SEEDS_PER_PART) % 2 ** 32;
+
 function parseSelection(flags: SelectionOptions) {
   const problems: string[] = [];
   const selection = {
     repeat: parseValue("--runs", flags.runs, integer({ min: 1, max: 1000 }), problems) ?? 1,
-    // The part is not read from the environment, because a CI server that numbers its jobs may use
-    // them for other things than this suite.
-    part: readPart(flags.shard, {}, problems),
+    // A CI server that numbers its jobs may use them for other things than this suite, so the user
+    // must ask for the part to be read from there.
+    part: readPart(flags.shard, process.env[COUNT_VARIABLE] ? process.env : {}, problems),
     forMs:
       parseValue(
         "--for",

@@ -1,6 +1,6 @@
 /**
  * Runs a test again and again, and says of each rerun whether it showed a known violation.
- * This is the one loop of reruns, for gates, campaigns and `run --like`.
+ * This is the one loop of reruns, for searches and `run --like`.
  */
 
 import { mkdirSync, rmSync } from "node:fs";
@@ -10,10 +10,10 @@ import type { Learned } from "../../core/observer.js";
 import type { ResolvedTest } from "../../core/resolved-test.js";
 import { DATA_CHECKERS } from "../../diagnosis/outline.js";
 import { runPool, type Slot } from "../../search/pool.js";
-import type { FoundViolation, RunOutcome } from "../campaign/run-outcome.js";
 import type { EndedRun } from "../evaluations.js";
 import type { Runner, RunRequest } from "../runner.js";
 import type { Series } from "./fewer-trials.js";
+import type { FoundViolation, RunOutcome } from "./run-outcome.js";
 
 export interface Rerun {
   /**
@@ -58,7 +58,7 @@ interface RerunQueue {
 /** Makes reruns until the queue has no more. Resolves with false if they were stopped before that. */
 export type RerunLoop = (queue: RerunQueue) => Promise<boolean>;
 
-export interface RepeatOptions extends Pick<RunRequest, "usesLearned"> {
+export interface RepeatOptions {
   readonly runner: Runner;
   readonly violation: Pick<FoundViolation, "symptoms" | "checker">;
   /**
@@ -68,14 +68,6 @@ export interface RepeatOptions extends Pick<RunRequest, "usesLearned"> {
   readonly kept: NonNullable<RunRequest["kept"]> & { readonly out: string };
   /** The number of reruns at once, or null for as many as the machine has room for. */
   readonly jobs: number | null;
-  /** For how many valid trials a cluster stays up. Default: each rerun has its own cluster. */
-  readonly trialsPerCluster?: number;
-  /** Whether it is too late to begin another rerun. The first one always begins. */
-  readonly isLate?: () => boolean;
-  /** What counts as a violation. Default: what refutes an expectation. */
-  readonly listFindings?: (outcome: RunOutcome) => readonly FoundViolation[];
-  /** Ends the reruns in progress, which then do not count. */
-  readonly stop?: AbortSignal;
   readonly onRerun?: (rerun: Rerun, series: Series) => void;
 }
 
@@ -103,9 +95,8 @@ class Repeater {
   }
 
   async run(queue: RerunQueue): Promise<boolean> {
-    const { runner, kept, jobs, stop, isLate, onRerun } = this.#options;
+    const { kept, jobs, onRerun } = this.#options;
     const running = this.#running;
-    const isOver = (): boolean => this.#begun.size > 0 && isLate?.() === true;
 
     const run = async (series: Series, slot: Slot): Promise<void> => {
       const obsolete = new AbortController();
@@ -113,21 +104,19 @@ class Repeater {
       const ended = await this.#runOnce(series, slot, obsolete.signal);
       running.delete(obsolete);
 
-      // If the place of this rerun is gone, no other one takes over its cluster.
-      if (slot.isSurplus()) await runner.closeIdle();
       if (ended !== null) onRerun?.(ended, series);
       if (!queue.finish(series, ended)) slot.stopAll();
       for (const [other, itsSeries] of running) if (queue.isObsolete?.(itsSeries)) other.abort();
     };
 
     mkdirSync(kept.out, { recursive: true });
-    const take = () => (isOver() || running.size >= this.#room ? null : (queue.take() ?? null));
-    return (await runPool({ jobs, out: kept.out, signal: stop, take, run })) && !isOver();
+    const take = () => (running.size >= this.#room ? null : (queue.take() ?? null));
+    return runPool({ jobs, out: kept.out, take, run });
   }
 
   /** Returns null if the rerun was stopped, or is to be made again. */
   async #runOnce(series: Series, slot: Slot, obsolete: AbortSignal): Promise<Rerun | null> {
-    const { runner, usesLearned, violation, trialsPerCluster = 1 } = this.#options;
+    const { runner, violation } = this.#options;
     const isSimulated = this.#resolved.test.simulated === true;
     const number = this.#begun.get(series) ?? 0;
     const seed = (this.#resolved.test.seed + number) % 2 ** 32;
@@ -144,11 +133,8 @@ class Repeater {
     };
     const request: RunRequest = {
       test: planRerun({ ...this.#resolved, written: series }, seed),
-      usesLearned,
       kept: isSimulated ? null : kept,
       isOneOfMany: this.#options.jobs !== 1,
-      mayShareCluster: this.#options.trialsPerCluster !== undefined,
-      runsPerCluster: isAboutData ? 1 : Math.floor(trialsPerCluster / series.length),
       onLateness: slot.reportLag,
       onLearned: ({ edgeCases, replyForms, baseline }) => {
         this.#learned = {
@@ -201,7 +187,7 @@ class Repeater {
 
 /** The situations that a rerun went through, or undefined if they were not counted. */
 export const listSeen = (outcome: RunOutcome | null): readonly string[] | undefined =>
-  outcome?.exercised.reached?.situations.filter(({ count }) => count > 0).map(({ id }) => id);
+  outcome?.reached?.situations.filter(({ count }) => count > 0).map(({ id }) => id);
 
 type Judgement = Pick<Rerun, "result" | "text" | "finding">;
 
@@ -230,22 +216,20 @@ export function planRerun(resolved: ResolvedTest, seed: number): ResolvedTest {
 /** Decides the result of a rerun from the outcome of its run. See `Rerun.result`. */
 export function judgeRerun(
   { result: outcome, error }: Pick<EndedRun<RunOutcome>, "result" | "error">,
-  { violation, listFindings }: Pick<RepeatOptions, "violation" | "listFindings">,
+  { violation }: Pick<RepeatOptions, "violation">,
 ): Judgement {
   if (outcome === null) return { result: "unknown", text: `the run failed: ${error}` };
 
-  const { status, because, exercised } = outcome;
-  const findings = listFindings?.(outcome) ?? outcome.violations;
+  const { status, because, violations: findings, idle, reached } = outcome;
   const same = findings.find((finding) => isSameViolation(finding, violation));
   if (same !== undefined) return { result: "same", text: same.title, finding: same };
   if (status === "invalid") return { result: "other", text: findings[0]?.title ?? because };
   if (status === "unknown") return { result: "unknown", text: because };
 
-  const idle = Object.keys(exercised.idle).filter((kind) => !(kind in exercised.faults));
   if (idle.length > 0) return { result: "missed", text: `The fault ${idle[0]} had no effect.` };
 
   // What the database did may explain why a situation was missed, but that makes it no test.
-  const missed = (exercised.reached?.situations ?? []).filter(
+  const missed = (reached?.situations ?? []).filter(
     ({ count, trials, isRuledOut }) => count === 0 && trials.length > 0 && !isRuledOut,
   );
   return { result: missed.length === 0 ? "passed" : "missed", text: describeMissed(missed) };

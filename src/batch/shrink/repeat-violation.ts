@@ -14,13 +14,7 @@ import { withOptions } from "../../config/options.js";
 import type { RunObserver } from "../../core/observer.js";
 import type { ResolvedTest } from "../../core/resolved-test.js";
 import type { TestSpec } from "../../core/test-spec.js";
-import {
-  estimateDuration,
-  hasLoad,
-  hasUpgrades,
-  listFaults,
-  type Trial,
-} from "../../core/trial.js";
+import { estimateDuration, hasLoad, listFaults, type Trial } from "../../core/trial.js";
 import { UsageError } from "../../core/usage-error.js";
 import { writeJson } from "../../directory/create-run.js";
 import { RUN_FILES } from "../../directory/files.js";
@@ -29,13 +23,13 @@ import { updateIndex } from "../../directory/update-index.js";
 import { USUAL_LOAD } from "../../plan/cast.js";
 import { readWalk } from "../../plan/walk.js";
 import type { JudgedHistory } from "../../run/result.js";
-import { type FoundViolation, formatFound, summarizeOutcome } from "../campaign/run-outcome.js";
 import { readRun } from "../evaluations.js";
 import { limitJobs, type Runner, withRunner } from "../runner.js";
 import { arrangeCircumstances } from "./circumstances.js";
 import { measureSeries } from "./fewer-trials.js";
 import { createRerunLoop, isAlike, type Rerun, removeFolders } from "./repeat-test.js";
 import { makeReruns, type RerunsInput, type RerunsResult, type Shortest } from "./reruns.js";
+import { type FoundViolation, formatFound, summarizeOutcome } from "./run-outcome.js";
 import { planMeasurement, stretchWalks } from "./stretch-walks.js";
 
 export interface RepetitionOptions extends Pick<RerunsInput, "onProgress"> {
@@ -114,9 +108,6 @@ export async function repeatViolation(options: RepetitionOptions): Promise<Repet
       violation,
       jobs,
       kept: { out, command },
-      // Some defects show only on a new cluster, so no cluster runs more trials than it took to show
-      // the violation. Reruns of a walk on one cluster would depend on each other through its leader.
-      trialsPerCluster: failing.isWalk || trials.some(hasUpgrades) ? undefined : trials.length,
       onRerun(rerun, series) {
         if (rerun.result !== "passed" && !kept.some((earlier) => isAlike(earlier, rerun))) {
           kept.push(rerun);

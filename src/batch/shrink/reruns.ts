@@ -1,11 +1,13 @@
 /**
  * Decides how often the trials of a violation are repeated: to measure how often the violation
- * occurs, or to confirm that it no longer does. This file runs nothing itself.
+ * occurs, or to confirm that it no longer does. This file runs nothing itself. The next rerun and the
+ * result are both functions of the records of the reruns so far.
  *
  * A series is a list of trials. A rerun is one run of a series, and a hit is a rerun that
  * shows the violation.
  */
 
+import { minBy } from "es-toolkit";
 import { memoize } from "../../../checker/base/memoize.js";
 import type { SituationId } from "../../../checker/run/situations.js";
 import { toValidity, type Validity } from "../../../checker/verdict.js";
@@ -67,8 +69,6 @@ export interface RerunsInput {
   readonly onProgress?: (progress: RerunProgress) => void;
   /** Whether the first violation is enough. */
   readonly failFast: boolean;
-  /** The most reruns with one series. Default: as many as it takes to measure its rate. */
-  readonly rerunsMax?: number;
 }
 
 export interface RerunProgress {
@@ -104,22 +104,69 @@ export interface RerunsResult {
   readonly measured: MeasuredRate | null;
 }
 
+interface RerunJob {
+  readonly series: Series;
+  /** Whether it looks for a smaller series. Otherwise it counts for a rate. */
+  readonly isShrinking: boolean;
+}
+
+/** The reruns that have ended, in that order, and those in progress. */
+interface RerunState {
+  readonly records: readonly (RerunJob & Rerun)[];
+  readonly running: readonly RerunJob[];
+}
+
 /**
  * Repeats trials until it is known how often the violation occurs, or that it is gone. Without an
  * earlier measurement, it first looks for the shortest series that shows the violation.
  */
 export async function makeReruns(input: RerunsInput): Promise<RerunsResult> {
-  const { before, situations = [] } = input;
+  const plan = planReruns(input);
+  const records: (RerunJob & Rerun)[] = [];
+  const running: RerunJob[] = [];
+  const state = { records, running };
+  const report = (): void => input.onProgress?.(plan.describe(state));
+
+  const isComplete = await input.repeat({
+    isObsolete: (series) => plan.isObsolete(series, state),
+    take() {
+      const job = plan.choose(state);
+      if (job !== null) running.push(job);
+      report();
+      return job?.series;
+    },
+    finish(series, rerun) {
+      const index = running.findIndex((one) => one.series === series);
+      const [job] = running.splice(index, 1);
+      if (rerun === null) return true;
+
+      records.push({ ...job!, ...rerun });
+      report();
+      // Reruns end after a violation with `failFast`, or if far too many of them do not count.
+      const { same, other, missed, unknown, counted } = countResults(records);
+      return !(input.failFast && same + other > 0) && missed + unknown < counted + RERUNS_MIN;
+    },
+  });
+  return plan.conclude({ records, running: [] }, isComplete);
+}
+
+const hasWalks = (series: Series): boolean => series.some(({ lines }) => lines !== undefined);
+
+/** The results of some jobs, if those in progress all pass. */
+function expectResults({ records, running }: RerunState, isMeant: (job: RerunJob) => boolean) {
+  const passes = running.filter(isMeant).map(() => ({ result: "passed" }) as const);
+  return countResults([...records.filter(isMeant), ...passes]);
+}
+
+function planReruns(input: RerunsInput) {
+  const { before, situations = [], resolved } = input;
   // What counts is what the trials went through, and not what they aimed at.
   const trials: Series = input.trials.map((trial) => ({ ...trial, aims: undefined }));
-  const reruns = new Reruns(input);
-
-  const smallest = before?.trials ?? (await shrink(input.shrunk ?? trials, reruns, input));
-  if (smallest === null) {
-    const tally = countResults(reruns.all);
-    const status = tally.other > 0 ? "invalid" : "unknown";
-    return { status, series: trials, tally, measured: null, shortest: null };
-  }
+  const shrinking = planShrinking(input.shrunk ?? trials, input);
+  const findSmallest = (state: RerunState): Series | null =>
+    before?.trials ?? shrinking.findHit(state)?.series ?? null;
+  const isCounting = ({ records, running }: RerunState): boolean =>
+    before !== null || [...records, ...running].some(({ isShrinking }) => !isShrinking);
 
   const needed = before && countConfirmations(before);
   const isFixed = (tally: Tally): boolean =>
@@ -132,148 +179,114 @@ export async function makeReruns(input: RerunsInput): Promise<RerunsResult> {
     if (other + unknown > 0) return all >= RERUNS_MIN;
     return isFixed(tally) || counted >= (needed === null ? MEASUREMENTS_MAX : CONFIRMATIONS_MAX);
   };
-  const count = (series: Series, skipped: number, isEnough = isDecided): Promise<void> =>
-    reruns.run(
-      () => (isEnough(reruns.expect(series, skipped)) ? [] : [series]),
-      () => {
-        const tally = countResults(reruns.of(series).slice(skipped));
-        return needed === null || tally.same > 0
-          ? {
-              phase: "measuring",
-              tally,
-              needed: Math.max(RERUNS_MIN, tally.all + ENOUGH_HITS - tally.same),
-            }
-          : { phase: "confirming", tally, needed };
-      },
-    );
 
   // Among many walks, the one that failed has probably been lucky, so its rate is measured anew. The
   // shortest walk tells the story, but if it is rare, the whole one may show the violation more often.
-  const isChosen = before === null && input.rerunsMax === undefined && hasWalks(smallest);
-  const searched = isChosen ? reruns.of(smallest).length : 0;
-  const isRare = ({ same, counted }: Tally): boolean =>
-    isChosen && same === 0 && counted >= RERUNS_MIN;
-  await count(smallest, searched, (tally) => isDecided(tally) || isRare(tally));
+  const isChosen = (smallest: Series): boolean => before === null && hasWalks(smallest);
+  const findWhole = memoize((smallest: Series) =>
+    giveEachNodeTurn(trials.slice(-smallest.length), resolved),
+  );
+  const isRare = (smallest: Series, { same, counted }: Tally): boolean =>
+    isChosen(smallest) && same === 0 && counted >= RERUNS_MIN;
 
-  let series = smallest;
-  let sample: readonly Rerun[] = reruns.of(smallest).slice(searched);
-  if (isRare(countResults(sample))) {
-    series = giveEachNodeTurn(trials.slice(-smallest.length), input.resolved);
-    await count(series, 0);
-    sample = reruns.of(series);
+  /** The series whose rate is measured, and which jobs count for that. */
+  function findSample(smallest: Series, state: RerunState) {
+    const ofSmallest = (job: RerunJob): boolean =>
+      job.series === smallest && !(job.isShrinking && isChosen(smallest));
+    const isGivenUp =
+      !state.running.some(ofSmallest) && isRare(smallest, expectResults(state, ofSmallest));
+    if (!isGivenUp) return { series: smallest, counts: ofSmallest };
+
+    const series = findWhole(smallest);
+    return { series, counts: (job: RerunJob): boolean => job.series === series };
   }
 
-  const tally = countResults(sample);
-  const ofSmallest = reruns.of(smallest);
-  const isMeasured = series === smallest && tally.same > 0;
-  const shortest = before
-    ? null
-    : {
+  /** Returns null if no rerun is wanted before one that is in progress has ended. */
+  function choose(state: RerunState): RerunJob | null {
+    if (!isCounting(state)) {
+      const proposal = shrinking.choose(state);
+      if (proposal !== undefined) return { series: proposal, isShrinking: true };
+      // The slow reruns may be those with the violation.
+      if (state.running.length > 0) return null;
+    }
+
+    const smallest = findSmallest(state);
+    if (smallest === null) return null;
+
+    const { series, counts } = findSample(smallest, state);
+    const tally = expectResults(state, counts);
+    const isEnough = isDecided(tally) || (series === smallest && isRare(smallest, tally));
+    return isEnough ? null : { series, isShrinking: false };
+  }
+
+  function describe(state: RerunState): RerunProgress {
+    const running = state.running.length;
+    if (!isCounting(state)) {
+      return { phase: "shrinking", tally: countResults(state.records), running };
+    }
+
+    const { counts } = findSample(findSmallest(state)!, state);
+    const tally = countResults(state.records.filter(counts));
+    if (needed !== null && tally.same === 0) return { phase: "confirming", tally, needed, running };
+
+    const fewest = Math.max(RERUNS_MIN, tally.all + ENOUGH_HITS - tally.same);
+    return { phase: "measuring", tally, needed: fewest, running };
+  }
+
+  /** `isComplete` is false if the reruns were stopped while more were wanted. */
+  function conclude(state: RerunState, isComplete: boolean): RerunsResult {
+    const smallest = findSmallest(state);
+    if (smallest === null) {
+      const tally = countResults(state.records);
+      const status = tally.other > 0 ? "invalid" : "unknown";
+      return { status, series: trials, tally, measured: null, shortest: null };
+    }
+
+    const { series, counts } = findSample(smallest, state);
+    const sample = state.records.filter(counts);
+    const tally = countResults(sample);
+    const ofSmallest = state.records.filter((one) => one.series === smallest);
+    const isMeasured = series === smallest && tally.same > 0;
+    const shortest = before
+      ? null
+      : {
+          series: smallest,
+          tally: isMeasured ? tally : countResults(ofSmallest),
+          hit: findHit(ofSmallest)!,
+        };
+    if (shortest !== null && tally.same === 0) {
+      return {
+        status: "invalid",
         series: smallest,
-        tally: isMeasured ? tally : countResults(ofSmallest),
-        hit: findHit(ofSmallest)!,
+        tally: shortest.tally,
+        measured: null,
+        shortest,
       };
-  if (shortest !== null && tally.same === 0) {
-    return { status: "invalid", series: smallest, tally: shortest.tally, measured: null, shortest };
-  }
+    }
 
-  // A part of a measurement is saved only if there is nothing else to go on from. If reruns were
-  // stopped, the quick ones are overrepresented.
-  const isWhole = isDecided(tally) && !reruns.isOver;
-  const isSaved = tally.same > 0 && (isWhole || (before === null && !hasWalks(trials)));
-  const measured = isSaved ? measureRate(series, sample, situations) : null;
-  const status = toValidity({
-    isViolated: tally.same + tally.other > 0,
-    isUndecided: !isWhole || !isFixed(tally),
-  });
-  return { status, series, tally, measured, shortest };
-}
-
-const hasWalks = (series: Series): boolean => series.some(({ lines }) => lines !== undefined);
-
-/** What only the search for a smaller series needs. */
-interface Search {
-  readonly onHit?: (series: Series, hit: Rerun) => void;
-  readonly isObsolete?: (series: Series) => boolean;
-}
-
-/** The reruns of all series, both those that have ended and those in progress. */
-class Reruns {
-  readonly #input: RerunsInput;
-  readonly #ended: { readonly series: Series; readonly rerun: Rerun }[] = [];
-  readonly #running: Series[] = [];
-  /** Whether the reruns were interrupted, or further ones are pointless. */
-  isOver = false;
-
-  constructor(input: RerunsInput) {
-    this.#input = input;
-  }
-
-  get all(): readonly Rerun[] {
-    return this.#ended.map(({ rerun }) => rerun);
-  }
-
-  of(series: Series): readonly Rerun[] {
-    return this.#ended.filter((one) => one.series === series).map(({ rerun }) => rerun);
-  }
-
-  /** The results of a series after its first `skipped`, if its reruns in progress all pass. */
-  expect(series: Series, skipped = 0): Tally {
-    const running = this.#running.filter((one) => one === series);
-    const passes = running.map(() => ({ result: "passed" }) as const);
-    return countResults([...this.of(series).slice(skipped), ...passes]);
-  }
-
-  /**
-   * Makes reruns of the first wanted series, until none is wanted. Reruns in progress are then
-   * awaited, because the slow ones may be those with the violation.
-   */
-  async run(
-    listWanted: () => readonly Series[],
-    describe: (tally: Tally) => Omit<RerunProgress, "running">,
-    { onHit, isObsolete }: Search = {},
-  ): Promise<void> {
-    if (this.isOver) return;
-
-    const { repeat, failFast, rerunsMax = Infinity, onProgress } = this.#input;
-    const earlier = this.#ended.length;
-    const report = (): void =>
-      onProgress?.({
-        ...describe(countResults(this.all.slice(earlier))),
-        running: this.#running.length,
-      });
-
-    const isComplete = await repeat({
-      isObsolete,
-      take: () => {
-        const series = listWanted().find((one) => this.expect(one).all < rerunsMax);
-        if (series !== undefined) this.#running.push(series);
-        report();
-        return series;
-      },
-      finish: (series, rerun) => {
-        this.#running.splice(this.#running.indexOf(series), 1);
-        if (rerun === null) return true;
-
-        this.#ended.push({ series, rerun });
-        if (rerun.result === "same") onHit?.(series, rerun);
-        report();
-
-        // Reruns end after a violation with `failFast`, or if far too many of them do not count.
-        const { same, other, missed, unknown, counted } = countResults(this.all);
-        return !(failFast && same + other > 0) && missed + unknown < counted + RERUNS_MIN;
-      },
+    // A part of a measurement is saved only if there is nothing else to go on from. If reruns were
+    // stopped, the quick ones are overrepresented.
+    const isWhole = isDecided(tally) && isComplete;
+    const isSaved = tally.same > 0 && (isWhole || (before === null && !hasWalks(trials)));
+    const measured = isSaved ? measureRate(series, sample, situations) : null;
+    const status = toValidity({
+      isViolated: tally.same + tally.other > 0,
+      isUndecided: !isWhole || !isFixed(tally),
     });
-    this.isOver = !isComplete;
+    return { status, series, tally, measured, shortest };
   }
+
+  const isObsolete = (series: Series, state: RerunState): boolean =>
+    !isCounting(state) && shrinking.isObsolete(series, state);
+  return { choose, describe, conclude, isObsolete };
 }
 
 /**
- * Returns the smallest series that has shown the violation. A series fails only in some of its
- * reruns, so all proposals are tried side by side, and the first that fails replaces them by its own.
+ * Looks for the smallest series that shows the violation. A series fails only in some of its reruns,
+ * so all proposals are tried side by side, and the first that fails replaces them by its own.
  */
-async function shrink(trials: Series, reruns: Reruns, input: RerunsInput): Promise<Series | null> {
-  const { resolved, prelude = [], rerunsMax = Infinity } = input;
+function planShrinking(trials: Series, input: RerunsInput) {
+  const { resolved, prelude = [] } = input;
   const measure = memoize((series: Series) => measureSeries(series, resolved));
   const isSmaller = (one: Series, other: Series): boolean => {
     const a = measure(one);
@@ -290,64 +303,71 @@ async function shrink(trials: Series, reruns: Reruns, input: RerunsInput): Promi
     return known.get(text)!;
   };
   const whole = complete(trials);
-  let found: Series | null = null;
+
+  /** The first hit of the smallest series that has one. */
+  const findSmallestHit = ({ records }: RerunState) =>
+    records
+      .filter(({ result, isShrinking }) => isShrinking && result === "same")
+      .reduce<RerunState["records"][number] | null>(
+        (best, hit) => (best === null || isSmaller(hit.series, best.series) ? hit : best),
+        null,
+      );
+
+  // A group of proposals is tried only when those before it are used up.
+  const propose = memoize(
+    (failed: { series: Series; finding?: { lastFaults?: readonly string[] } }) => {
+      const own = failed.series.slice(prelude.length);
+      const likely = proposeLikely(own, resolved, failed.finding?.lastFaults);
+      return [likely, ...proposeSmaller(own, resolved)].map((group) =>
+        group.map(complete).filter((one) => isSmaller(one, failed.series)),
+      );
+    },
+  );
+  const original = { series: [...prelude, ...trials], finding: input };
+
+  // A walk may fail rarely. Until it has failed again, all reruns go to its likeliest parts and to
+  // itself.
+  const listFirstGroups = (): readonly (readonly Series[])[] => {
+    const [likely = [], ...others] = propose(original);
+    return hasWalks(trials) ? [[...likely, whole]] : [likely, ...others, [whole]];
+  };
 
   // Each series has about the same budget of time, so a long one gets few reruns. That of all
   // trials gets the larger budget of a measurement, because nothing is left to try after it.
-  const countTries = (series: Series): number => {
+  const countTries = (series: Series, hasHit: boolean): number => {
     const own = series.slice(prelude.length);
-    if (hasWalks(own) && found !== null) return WALK_TRIES;
+    if (hasWalks(own) && hasHit) return WALK_TRIES;
     if (hasWalks(own)) return series === whole ? 2 * RERUNS_MIN : RERUNS_MIN;
 
     const budget = series === whole ? MEASUREMENTS_MAX : RERUNS_MIN;
     return Math.max(2, budget / listEpisodes(own, resolved).length);
   };
-  const isOpen = (series: Series): boolean => {
-    const { counted, all } = reruns.expect(series);
-    return (
-      counted < countTries(series) && all < Math.min(rerunsMax, countTries(series) + RERUNS_MIN)
-    );
-  };
 
-  // A group is tried only when those before it are used up.
-  const propose = (series: Series, lastFaults?: readonly string[]): (readonly Series[])[] => {
-    const own = series.slice(prelude.length);
-    return [proposeLikely(own, resolved, lastFaults), ...proposeSmaller(own, resolved)].map(
-      (group) => group.map(complete).filter((one) => isSmaller(one, series)),
-    );
-  };
+  function choose(state: RerunState): Series | undefined {
+    const hit = findSmallestHit(state);
+    const expect = (series: Series): Tally => expectResults(state, (job) => job.series === series);
 
-  // A walk may fail rarely. Until it has failed again, all reruns go to its likeliest parts and to
-  // itself.
-  const [likely = [], ...others] = propose([...prelude, ...trials], input.lastFaults);
-  let groups = hasWalks(trials) ? [[...likely, whole]] : [likely, ...others, [whole]];
-  const countEffort = (series: Series): number =>
-    hasWalks(series)
-      ? (reruns.expect(series).all + 1) * measure(series).steps
-      : reruns.expect(series).all;
+    // If there is only another violation, a long search for this one is not worth its time.
+    const isMisled = hit === null && !hasWalks(trials) && countResults(state.records).other > 0;
+    const isOpen = (series: Series): boolean => {
+      const { counted, all, other } = expect(series);
+      const tries = countTries(series, hit !== null);
+      return counted < tries && all < tries + RERUNS_MIN && (!isMisled || other > 0);
+    };
+    const countEffort = (series: Series): number =>
+      hasWalks(series) ? (expect(series).all + 1) * measure(series).steps : expect(series).all;
 
-  const isObsolete = (series: Series): boolean => found !== null && !isSmaller(series, found);
-  const onHit = (series: Series, hit: Rerun): void => {
-    if (isObsolete(series)) return;
-    found = series;
-    groups = propose(series, hit.finding?.lastFaults);
-  };
+    const groups = hit === null ? listFirstGroups() : propose(hit);
+    const open = groups.map((group) => group.filter(isOpen)).find(({ length }) => length > 0);
+    return open && minBy(open, countEffort);
+  }
 
-  await reruns.run(
-    () => {
-      // If there is only another violation, a long search for this one is not worth its time.
-      const isMisled = found === null && !hasWalks(trials) && countResults(reruns.all).other > 0;
-      const isWanted = (one: Series): boolean =>
-        isOpen(one) && (!isMisled || reruns.expect(one).other > 0);
-      const open = groups.map((group) => group.filter(isWanted));
-      const group = open.find(({ length }) => length > 0) ?? [];
-      return group.toSorted((a, b) => countEffort(a) - countEffort(b));
-    },
-    (tally) => ({ phase: "shrinking", tally }),
-    // Other reruns of the smallest series go on, because they count for its rate.
-    { onHit, isObsolete: (series) => series !== found && isObsolete(series) },
-  );
-  return found;
+  /** Other reruns of the smallest series go on, because they count for its rate. */
+  function isObsolete(series: Series, state: RerunState): boolean {
+    const smallest = findSmallestHit(state)?.series;
+    return smallest !== undefined && series !== smallest && !isSmaller(series, smallest);
+  }
+  return { choose, isObsolete, findHit: findSmallestHit };
 }
 
 /**

@@ -3,26 +3,28 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { describeFailure } from "../../../src/batch/ci/run-tests.js";
 import { type FinishedSuite, writeSuitePage } from "../../../src/batch/ci/suite-page.js";
-import { loadSuite } from "../../../src/config/suite.js";
-import { project } from "../../cli/suite-project.js";
+import { freshDir } from "../../cli/kvtest.js";
 
-const dir = project('tests: [{ name: "<img>", run: { simulate: true } }]');
-const { file, tests } = await loadSuite(dir, 1);
+const TEST = { name: "<img>", index: 0, expect: [], expected: "valid", unknown: "fail" } as const;
 const suite: FinishedSuite = {
-  file,
-  startedAt: new Date(0),
+  file: "kvtest.config.yaml",
+  startedAt: new Date(0).toISOString(),
   seed: 1,
-  tests: tests.map((one, index) => ({ index, test: one })),
+  tests: [{ ...TEST, database: "store", faults: [] }],
   results: [],
   interrupted: false,
 };
 
-const suiteDir = join(dir, "runs/suite");
+const suiteDir = join(freshDir(), "runs/suite");
 mkdirSync(suiteDir, { recursive: true });
 
 const writePage = (changes: Partial<FinishedSuite>): string =>
   readFileSync(
-    writeSuitePage(suiteDir, { ...suite, ...changes }, { warning: expect.unreachable })!,
+    writeSuitePage(
+      join(suiteDir, "suite.html"),
+      { ...suite, ...changes },
+      { warning: expect.unreachable },
+    )!,
     "utf8",
   );
 
@@ -34,7 +36,7 @@ test("an interrupted suite is not shown as a pass, and lists the tests that did 
 });
 
 test("passes do not make an interrupted suite valid", () => {
-  const results = [{ ...describeFailure("", "a"), outcome: "pass" as const }];
+  const results = [{ ...describeFailure("", "<img>"), outcome: "pass" as const }];
   expect(writePage({ results })).toContain('<h1 class="valid">');
   expect(writePage({ results, interrupted: true })).toContain('<h1 class="unknown">');
 });
@@ -47,6 +49,7 @@ test("the name of a test and the output of its database are escaped", () => {
 
 test("a page that cannot be written is a warning", () => {
   const warnings: string[] = [];
+  const file = join(import.meta.filename, "suite.html");
   expect(writeSuitePage(file, suite, { warning: (text) => void warnings.push(text) })).toBeNull();
   expect(warnings.map((warning) => warning.split(": ENOTDIR")[0])).toMatchInlineSnapshot(`
     [

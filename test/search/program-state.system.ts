@@ -1,19 +1,20 @@
 import { execFileSync } from "node:child_process";
 import { appendFileSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
+import { listProgramFiles } from "../../src/database/choose-programs.js";
 import {
   compareProgramStates,
   findChangeSince,
   readProgramState,
-} from "../../src/batch/campaign/program-state.js";
-import { listProgramFiles } from "../../src/database/choose-programs.js";
+} from "../../src/search/program-state.js";
 import { freshDir } from "../cli/kvtest.js";
 
 const home = process.cwd();
 const git = (...args: readonly string[]) =>
   execFileSync("git", ["-c", "user.name=a", "-c", "user.email=a@b.c", ...args]);
 const definition = { name: "store", start: () => ({ command: "./server" }) };
-const read = () => readProgramState([{ listFiles: () => listProgramFiles(definition, ".") }], null);
+const read = () =>
+  readProgramState([{ listFiles: () => listProgramFiles(definition, ".") }], "campaign");
 
 describe.each(["a repository", "a plain directory"])("in %s", (where) => {
   beforeEach(() => {

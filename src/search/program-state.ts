@@ -1,7 +1,4 @@
-/**
- * Identifies the program that a campaign tests, so that its results are never taken for those of
- * another.
- */
+/** Identifies the program that a search tests, so that its results are never taken for those of another. */
 
 import { createHash } from "node:crypto";
 import { readdirSync, readFileSync, statSync } from "node:fs";
@@ -9,7 +6,7 @@ import { hostname } from "node:os";
 import { join, relative } from "node:path";
 import { execaSync } from "execa";
 import * as z from "zod";
-import type { ConfiguredDatabase } from "../../core/database.js";
+import type { ConfiguredDatabase } from "../core/database.js";
 
 const digests = z.record(z.string(), z.string());
 
@@ -39,7 +36,7 @@ const FOLDERS_MAX = 500;
 
 export function readProgramState(
   databases: readonly Pick<ConfiguredDatabase, "listFiles">[],
-  suite: string | null,
+  suite: string,
 ): ProgramState {
   const commit = git("rev-parse", "HEAD");
   const list = (...args: readonly string[]): readonly string[] =>
@@ -59,7 +56,7 @@ export function readProgramState(
     return SOURCE.test(file) && !folders.some((name) => SKIPPED_FOLDER.test(name));
   };
   const sources = [
-    ...(suite === null ? [] : [relative(".", suite)]),
+    ...(isFile(suite) ? [relative(".", suite)] : []),
     ...(commit === null ? [] : listChangedFiles()),
     ...uncommitted.filter(isSource),
   ];
@@ -103,9 +100,9 @@ export function findChangeSince(state: ProgramState): string | null {
   return edited === undefined ? null : `${edited} has changed`;
 }
 
-export const shortCommit = (commit: string | null): string => commit?.slice(0, 10) ?? "unknown";
+const shortCommit = (commit: string | null): string => commit?.slice(0, 10) ?? "unknown";
 
-/** Tracked files that differ from the commit, except for the failures that campaigns write. */
+/** Tracked files that differ from the commit, except for results and pages. */
 function listChangedFiles(): readonly string[] {
   const root = git("rev-parse", "--show-cdup") ?? "";
   const files = git("diff", "-z", "--name-only", "--no-relative", "HEAD")?.split("\0") ?? [];

@@ -1,8 +1,12 @@
-/**
- * Which part of a campaign this process is: from --shard, or from the environment of its job.
- */
+/** Which part of a search this process is: from --shard, or from the environment of its job. */
 
-import { PARTS_MAX, type Part } from "./campaign-file.js";
+/** Part `index`, from 0, of `count`. */
+export interface Part {
+  readonly index: number;
+  readonly count: number;
+}
+
+export const PARTS_MAX = 100_000;
 
 /** A service that starts the same command as several parallel jobs. */
 interface JobRunner {
@@ -22,30 +26,30 @@ const JOB_RUNNERS: readonly JobRunner[] = [
   { name: "Kubernetes", index: "JOB_COMPLETION_INDEX", count: null },
 ];
 
-const COUNT_VARIABLE = "KVTEST_SHARDS";
-/** The only part of a campaign that is not divided. */
-const WHOLE: Part = { index: 0, count: 1 };
+export const COUNT_VARIABLE = "KVTEST_SHARDS";
+/** The only part of a search that is not divided. */
+export const WHOLE: Part = { index: 0, count: 1 };
 
 /**
- * Reads the part from `flag`, where "3/16" is the third of 16 parts, or else from `env`. If that
- * is invalid, appends to `problems` instead of guessing.
+ * Reads the part from `flag`, where "3/16" is the third of 16 parts, or else from `env`. Returns null
+ * if neither names one. If it is invalid, appends to `problems` instead of guessing.
  */
 export function readPart(
   flag: string | undefined,
   env: { readonly [name: string]: string | undefined },
   problems: string[],
-): Part {
+): Part | null {
   if (flag !== undefined) {
     const [, index = 0, count = 0] = /^(\d+)\/(\d+)$/.exec(flag)?.map(Number) ?? [];
     if (index >= 1 && index <= count && count <= PARTS_MAX) return { index: index - 1, count };
 
     const limit = count > PARTS_MAX ? `, with at most ${PARTS_MAX} parts` : "";
     problems.push(`invalid value for --shard: "${flag}" (expected k/n, such as 3/16${limit})`);
-    return WHOLE;
+    return null;
   }
 
   const runner = JOB_RUNNERS.find(({ index }) => isSet(env[index]));
-  if (runner === undefined) return WHOLE;
+  if (runner === undefined) return null;
 
   const { name, index: indexName, count: countName } = runner;
   const countFrom = isSet(env[COUNT_VARIABLE]) || countName === null ? COUNT_VARIABLE : countName;
@@ -63,7 +67,7 @@ export function readPart(
   problems.push(
     `${name} sets ${indexName}=${env[indexName]}, but ${countFrom} is ${countText} (set ${COUNT_VARIABLE} to the number of parts, or pass --shard k/n)`,
   );
-  return WHOLE;
+  return null;
 }
 
 const isSet = (text: string | undefined): boolean => text !== undefined && text !== "";

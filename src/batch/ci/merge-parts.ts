@@ -1,0 +1,106 @@
+/** Joins the results that the parts of a suite or a campaign have written. It runs nothing. */
+
+import { existsSync } from "node:fs";
+import { maxBy, range } from "es-toolkit";
+import { formatList } from "../../../checker/base/text.js";
+import { UsageError } from "../../core/usage-error.js";
+import { readVersionOfKvtest } from "../../core/version.js";
+import { findChangeSince } from "../../search/program-state.js";
+import { keepSettled, listClusterRecords } from "../../search/records.js";
+import { joinClusters, joinReasons } from "../../search/summary.js";
+import { decideOutcome } from "./policy.js";
+import { describeFailure, type TestResult } from "./run-tests.js";
+import {
+  findDifference,
+  findResultFolders,
+  readSuiteFile,
+  type SuiteFile,
+  type SuiteHeader,
+} from "./suite-results.js";
+
+/**
+ * Returns the results of the tests, followed by an unknown one for each reason why the parts are not
+ * the whole search. A violation counts even if its part has not finished.
+ *
+ * @throws UsageError if a path does not exist, or there are no results
+ */
+export function mergeParts(paths: readonly string[]) {
+  const absent = paths.filter((path) => !existsSync(path));
+  const dirs = absent.length > 0 ? [] : paths.flatMap(findResultFolders);
+  const files = dirs.map(readSuiteFile).filter((file) => file !== null);
+  const version = readVersionOfKvtest();
+  const problems = [
+    ...absent.map((path) => `${path}: no such file or directory`),
+    ...files
+      .filter(({ header }) => header.version !== version)
+      .map(({ dir, header }) => `${dir}: results of kvtest ${header.version}, not ${version}`),
+  ];
+  if (files.length + problems.length === 0) {
+    problems.push(`${paths.join(", ")}: no results of a suite or a campaign`);
+  }
+  if (problems.length > 0) throw new UsageError("cannot merge:", problems);
+
+  const { header } = files[0]!;
+  const unreadable = dirs.filter((dir) => !files.some((file) => file.dir === dir));
+  const gaps = [...unreadable.map((dir) => `${dir} has no valid header`), ...listGaps(files)];
+  const results = [
+    ...header.tests.flatMap((test) => mergeTest(test, files)),
+    ...gaps.map((gap) => describeFailure(gap, "all parts", "the command of that part")),
+  ];
+  return { header, results };
+}
+
+/** Of the parts that are missing, so many are named. */
+const NAMED_MAX = 10;
+
+function listGaps(files: readonly SuiteFile[]): readonly string[] {
+  const first = files[0]!;
+  const { part, program } = first.header;
+  const finished = new Set(files.flatMap((one) => (one.isFinished ? one.header.part.index : [])));
+  const missing = range(part.count).flatMap((i) => (finished.has(i) ? [] : String(i + 1)));
+  const named = missing.length > NAMED_MAX ? [...missing.slice(0, NAMED_MAX), "more"] : missing;
+  const change = program && findChangeSince(program);
+
+  return [
+    ...files.map(({ dir, header }) => {
+      const difference = findDifference(first.header, header);
+      return difference && `${first.dir} and ${dir} belong to different searches: ${difference}`;
+    }),
+    ...files.map(
+      ({ dir, damaged }) => damaged && `line ${damaged} of the results in ${dir} is damaged`,
+    ),
+    missing.length > 0 && `of ${part.count} parts, these have not finished: ${formatList(named)}`,
+    change && `the results are out of date: ${change}`,
+  ].filter((gap) => typeof gap === "string");
+}
+
+/** Each part runs each search, so their clusters are told as one. Other tests run in one part only. */
+function mergeTest(test: SuiteHeader["tests"][number], files: readonly SuiteFile[]): TestResult[] {
+  const results = files.flatMap((file) => file.results.filter(({ name }) => name === test.name));
+  const clusters = files.flatMap(({ records }) =>
+    listClusterRecords(keepSettled(records.filter((record) => record.test === test.name))),
+  );
+  const status = clusters.some((one) => one.status === "invalid") ? "invalid" : "valid";
+  const undecided = results.filter(({ attempts }) => attempts.at(-1)!.verdict === "unknown");
+  const deciding = clusters.filter((one) => one.status === status);
+  if (status === "valid" && undecided.length > 0) return undecided;
+  if (deciding.length === 0 || (status === "valid" && results.length === 0)) return results;
+
+  const lastAttempts = results.map(({ attempts }) => attempts.at(-1)!);
+  const joined = joinClusters(clusters, deciding);
+  const decided = decideOutcome(test, { status, because: joinReasons(deciding) });
+  const untested = status === "valid" ? lastAttempts.flatMap((one) => one.outline!.untested) : [];
+  const { seed = files[0]!.header.seed, tookMs = 0 } =
+    maxBy(lastAttempts, (one) => one.tookMs) ?? {};
+  const attempt = {
+    ...joined,
+    ...decided,
+    outline: { ...joined.outline, untested },
+    shrunk: lastAttempts.find((one) => one.dir === joined.dir)?.shrunk,
+    command: status === "valid" ? lastAttempts[0]!.command : joined.command,
+    seed,
+    tookMs,
+  };
+  const { name, index, expect, expected } = test;
+  return [{ name, index, expect, expected, ...decided, flaky: false, attempts: [attempt] }];
+}

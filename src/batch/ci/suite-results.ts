@@ -1,0 +1,142 @@
+/**
+ * The `results.jsonl` of a suite or a campaign: a header, the records of its searches, and the result
+ * of each test. A part that was killed continues from its file, and the files of all parts are merged.
+ */
+
+import { existsSync, lstatSync, readdirSync, statSync } from "node:fs";
+import { dirname, join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
+import { escapeRegExp } from "es-toolkit";
+import * as z from "zod";
+import { PARTS_MAX, type Part } from "../../search/part.js";
+import { compareProgramStates, programStateSchema } from "../../search/program-state.js";
+import { RESULTS_FILE, type SearchRecord } from "../../search/records.js";
+import { readResults } from "../../search/results-file.js";
+import type { TestResult } from "./run-tests.js";
+
+const headerSchema = z.object({
+  kind: z.literal("header"),
+  version: z.string(),
+  startedAt: z.string(),
+  /** The folder of the file, as the paths in it begin. */
+  dir: z.string(),
+  /** The suite file, as the user named it. */
+  file: z.string(),
+  seed: z.int().nonnegative(),
+  part: z.object({ index: z.int().nonnegative(), count: z.int().positive().max(PARTS_MAX) }),
+  /** Only a part has it, because only a part can be continued or merged. */
+  program: programStateSchema.optional(),
+  /** The options that say what runs, and for how long. */
+  options: z.array(z.string()).readonly(),
+  tests: z
+    .array(
+      z.object({
+        name: z.string(),
+        index: z.int().nonnegative(),
+        expect: z.array(z.string()).readonly(),
+        expected: z.enum(["valid", "invalid"]),
+        unknown: z.enum(["fail", "retry", "pass"]),
+        database: z.string(),
+        faults: z.array(z.string()).readonly(),
+      }),
+    )
+    .readonly(),
+});
+export type SuiteHeader = Readonly<z.output<typeof headerSchema>>;
+
+/** A record, with the name of its test and the seed of that test's attempt. */
+export type TestRecord = SearchRecord & { readonly test: string; readonly seed: number };
+
+type Line =
+  | SuiteHeader
+  | TestRecord
+  | { readonly kind: "result"; readonly result: TestResult }
+  | { readonly kind: "rerun" | "end" };
+
+export interface SuiteFile {
+  readonly header: SuiteHeader;
+  readonly dir: string;
+  readonly records: readonly TestRecord[];
+  /** Those of the records that follow the last result, and so belong to a test that has not ended. */
+  readonly open: readonly TestRecord[];
+  readonly results: readonly TestResult[];
+  readonly isFinished: boolean;
+  /** The number of the first line that is not as it was written, or follows a lost one. */
+  readonly damaged: number | null;
+}
+
+/**
+ * Reads the results in a folder. Returns null if they have no header. The checksums show that kvtest
+ * has written the other lines, so those are not validated field by field.
+ */
+export function readSuiteFile(dir: string): SuiteFile | null {
+  const read = readResults(join(dir, RESULTS_FILE), z.looseObject({ kind: z.string() }));
+  const header = headerSchema.safeParse(read.lines[0]).data;
+  if (header === undefined) return null;
+
+  // The folder may have been moved, with the runs beside it. Its texts must not control a terminal.
+  const oldPaths = new RegExp(
+    `${escapeRegExp(header.dir)}|${escapeRegExp(dirname(header.dir))}(?=/\\d{8}T)`,
+    "g",
+  );
+  const move = (path: string): string => (path === header.dir ? dir : dirname(dir));
+  const revise = (_: string, value: unknown): unknown =>
+    typeof value === "string" ? value.replace(oldPaths, move).replace(CONTROLS, "") : value;
+  const whole = read.lines.filter((line) => line !== undefined);
+  const lines = JSON.parse(JSON.stringify(whole), revise) as readonly Line[];
+  const isRecord = (line: Line): line is TestRecord => ["trial", "cluster"].includes(line.kind);
+
+  return {
+    header,
+    dir,
+    records: lines.filter(isRecord),
+    open: lines.slice(lines.findLastIndex(({ kind }) => kind === "result") + 1).filter(isRecord),
+    results: lines.flatMap((line) => (line.kind === "result" ? line.result : [])),
+    isFinished: !read.isTorn && lines.at(-1)!.kind === "end",
+    damaged: read.lines.indexOf(undefined) + 1 || null,
+  };
+}
+
+const CONTROLS = /[^\P{Cc}\n]/gu;
+
+/** Lists the folders with results in or below this path, which may also be such a file. */
+export function findResultFolders(path: string): readonly string[] {
+  if (!statSync(path).isDirectory()) return [dirname(path)];
+  if (existsSync(join(path, RESULTS_FILE))) return [path];
+
+  return readdirSync(path, { withFileTypes: true })
+    .filter((entry) => entry.isDirectory())
+    .map(({ name }) => join(path, name))
+    .sort()
+    .flatMap(findResultFolders);
+}
+
+/** The end of the name of a part's folder. */
+export const namePart = ({ index, count }: Part): string => `${index + 1}-of-${count}`;
+
+/** The latest results of this part in `out`, unless they are finished or damaged. */
+export function findUnfinished(out: string, part: Part): SuiteFile | null {
+  const latest = (existsSync(out) ? readdirSync(out, { withFileTypes: true }) : [])
+    .filter((entry) => entry.isDirectory() && entry.name.includes(`-${namePart(part)}`))
+    .map(({ name }) => join(out, name))
+    .filter((dir) => lstatSync(join(dir, RESULTS_FILE), { throwIfNoEntry: false })?.isFile())
+    .sort()
+    .at(-1);
+  const file = latest === undefined ? null : readSuiteFile(latest);
+  const canGoOn = file && !file.isFinished && file.damaged === null;
+  return canGoOn && isDeepStrictEqual(file.header.part, part) ? file : null;
+}
+
+/** Says why two headers are not those of the same search, or returns null. Seeds may differ. */
+export function findDifference(a: SuiteHeader, b: SuiteHeader): string | null {
+  const differ = (what: string, one: unknown, other: unknown): string | null =>
+    isDeepStrictEqual(one, other) ? null : `${what} ${String(one)}, not ${String(other)}`;
+  const listNames = ({ tests }: SuiteHeader) => tests.map(({ name }) => name);
+  return (
+    (a.program && b.program ? compareProgramStates(a.program, b.program) : null) ??
+    differ("kvtest", a.version, b.version) ??
+    differ("number of parts", a.part.count, b.part.count) ??
+    differ("options", a.options.join(" "), b.options.join(" ")) ??
+    differ("tests", listNames(a), listNames(b))
+  );
+}

@@ -1,0 +1,18 @@
+/** Reads what `kvtest ci` and `kvtest campaign` print with `--json`, and what they record. */
+
+import { existsSync } from "node:fs";
+import type { TestResult } from "../../src/batch/ci/run-tests.js";
+import { findResultFolders, readSuiteFile } from "../../src/batch/ci/suite-results.js";
+
+export const parseResults = (stdout: string): readonly TestResult[] =>
+  (JSON.parse(stdout) as { results: TestResult[] }).results;
+
+export const readResultFiles = (out: string) =>
+  (existsSync(out) ? findResultFolders(out) : []).flatMap((dir) => readSuiteFile(dir) ?? []);
+
+/** The records of the clusters that have run drawn tests, in all results below `out`. */
+export const listDrawnClusters = (out: string) =>
+  readResultFiles(out)
+    .flatMap(({ records }) => records)
+    .filter((record) => record.kind === "cluster")
+    .filter(({ whole, wasInterrupted }) => whole !== undefined && !wasInterrupted);
