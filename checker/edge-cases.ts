@@ -104,6 +104,9 @@ const BY_KEY = new Map(
 /** The usual keys of walks begin with this, and have no edge case, so that their stories are plain. */
 export const PLAIN_PREFIX = "v";
 
+/** The source of a regular expression for those keys. */
+export const PLAIN_KEY = String.raw`${PLAIN_PREFIX}\d+`;
+
 /**
  * The edge case of a key in a run that uses these edge cases. Null: it is sent as it is, like at
  * least a sixth of all keys.

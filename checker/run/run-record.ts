@@ -266,6 +266,8 @@ export type DataCoverage = Parsed<typeof dataCoverage>;
 const dataCoverage = z.object({
   /** The names of the edge cases in use; see `../edge-cases.ts`. */
   edgeCases: z.optional(texts),
+  /** Whether the usual keys of walks were sent without the prefix of the run. */
+  hasBareKeys: maybe(z.boolean()),
   untested: z.optional(remarks),
   /** The edge cases that the database accepted before the run, and did not return as they were. */
   changed: z.optional(remarks),

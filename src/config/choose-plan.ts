@@ -125,7 +125,10 @@ export function createPlan(
 ): Plan {
   const { nemesis, timeLimitMs } = input.test;
   if (input.written !== null) {
-    return createWrittenPlan(input.written.flatMap((trial, i) => listTurns(trial, i, input)));
+    const plan = createWrittenPlan(input.written.flatMap((trial, i) => listTurns(trial, i, input)));
+    // A walk of a search is repeated with the data that it had.
+    const isPlain = nemesis.search && !nemesis.trials?.includes("data");
+    return isPlain ? { ...plan, needs: { ...plan.needs, isPlain } } : plan;
   }
   if (nemesis.search) return createSearchPlan(input, problems);
   if (nemesis.trials ?? nemesis.random) return createStandardPlan(input, problems);

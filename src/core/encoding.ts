@@ -13,6 +13,8 @@ import {
   type EdgeCase,
   findEdgeCase,
   isUnexpectedReply,
+  PLAIN_KEY,
+  PLAIN_PREFIX,
 } from "../../checker/edge-cases.js";
 import { hideSecrets } from "./secrets.js";
 
@@ -39,6 +41,22 @@ const UNUSUAL_MAX = 1000;
 /** Stands in for 0. No built-in workload writes this number, and it fits in 32 bits. */
 const INSTEAD_OF_ZERO = 1_000_000_000;
 
+const WHOLE_PLAIN_KEY = new RegExp(`^${PLAIN_KEY}$`);
+
+/**
+ * Returns what is put before this key. With `hasBareKeys`, the database can have no data of another
+ * run, so the usual keys of walks need nothing.
+ */
+export const findPrefix = (key: string, prefix: string, hasBareKeys = false): string =>
+  hasBareKeys && WHOLE_PLAIN_KEY.test(key) ? "" : prefix;
+
+interface EncodingOptions {
+  /** The keys that it accepts get no edge case. Default: none. */
+  readonly isPlain?: (key: string) => boolean;
+  /** As in `findPrefix`. Default: false. */
+  readonly hasBareKeys?: boolean;
+}
+
 interface UnusualKey {
   readonly edgeCase: EdgeCase;
   /**
@@ -55,16 +73,29 @@ export class Encoding {
   /** Put before every key, so that runs on the same database do not see each other's data. */
   readonly prefix: string;
   readonly #edgeCases: readonly string[];
-  readonly #isPlain: (key: string) => boolean;
+  readonly #options: EncodingOptions;
   readonly #keys = new Map<string, UnusualKey | null>();
   /** The keys that have a pad, by their names in the database. */
   readonly #padded = new Map<string, string>();
 
-  /** The keys that `isPlain` accepts get no edge case. */
-  constructor(prefix = "", edgeCases: readonly string[] = [], isPlain = (_key: string) => false) {
+  constructor(prefix = "", edgeCases: readonly string[] = [], options: EncodingOptions = {}) {
     this.prefix = prefix;
     this.#edgeCases = edgeCases;
-    this.#isPlain = isPlain;
+    this.#options = options;
+  }
+
+  /** Each name that the database has from this run begins with one of these. */
+  get prefixes(): readonly string[] {
+    return this.#options.hasBareKeys ? [this.prefix, PLAIN_PREFIX] : [this.prefix];
+  }
+
+  /** Whether the database has a key of this name from this run. */
+  isOwn(name: string): boolean {
+    return name.startsWith(this.#findPrefix(name));
+  }
+
+  #findPrefix(key: string): string {
+    return findPrefix(key, this.prefix, this.#options.hasBareKeys);
   }
 
   /**
@@ -74,14 +105,14 @@ export class Encoding {
    */
   encodeKey(key: string): string {
     const { pads: [pad] = [], isPaddedAtEnd = false } = this.#find(key)?.edgeCase ?? {};
-    if (pad === undefined) return this.prefix + key;
+    if (pad === undefined) return this.#findPrefix(key) + key;
     const name = isPaddedAtEnd ? this.prefix + key + pad : this.prefix + pad + this.prefix + key;
     this.#padded.set(name, key);
     return name;
   }
 
   decodeKey(name: string): string {
-    return this.#padded.get(name) ?? name.slice(this.prefix.length);
+    return this.#padded.get(name) ?? name.slice(this.#findPrefix(name).length);
   }
 
   /** Returns the value that the database gets for the number `n` of the history. */
@@ -133,7 +164,7 @@ export class Encoding {
   #find(key: string): UnusualKey | null {
     if (this.#edgeCases.length === 0) return null;
     if (!this.#keys.has(key)) {
-      const name = this.#isPlain(key) ? null : findEdgeCase(key, this.#edgeCases);
+      const name = this.#options.isPlain?.(key) ? null : findEdgeCase(key, this.#edgeCases);
       this.#keys.set(key, name && { edgeCase: EDGE_CASES[name], sent: new Map() });
     }
     return this.#keys.get(key)!;

@@ -557,11 +557,14 @@ async function perform(
       if (client.dump === undefined) {
         throw new DefiniteError("unsupported", "the database client has no dump");
       }
-      const state = await client.dump({ ...options, prefix: encoding.prefix });
+      const state: { [name: string]: Json } = {};
+      for (const prefix of encoding.prefixes) {
+        Object.assign(state, await client.dump({ ...options, prefix }));
+      }
       // The format allows several concurrent values per key; an external database has one.
       return Object.fromEntries(
         Object.entries(state)
-          .filter(([name]) => name.startsWith(encoding.prefix))
+          .filter(([name]) => encoding.isOwn(name))
           .map(([name, value]) => [
             encoding.decodeKey(name),
             [encoding.decodeValue(encoding.decodeKey(name), value)],

@@ -340,7 +340,11 @@ export async function connectClients(
   const tried = survey?.results.edgeCases ?? null;
   let unusual: DataCoverage = {};
   if (hasEdgeCases && isPlain) {
-    unusual = { ...describeData(definition, context, { untested: [] }, []), edgeCases: [] };
+    // With files and a network of their own, new nodes cannot reach the data of another run.
+    const isNew = definition.attach === undefined && test.network === "namespaces";
+    const hasBareKeys = isNew && cluster.boundary !== undefined;
+    const described = describeData(definition, context, { untested: [] }, []);
+    unusual = { ...described, edgeCases: [], hasBareKeys };
   } else if (hasEdgeCases) {
     unusual = intactEdgeCases
       ? { edgeCases: intactEdgeCases }
@@ -356,9 +360,11 @@ export async function connectClients(
     ? new Encoding(
         keyPrefix,
         wanted.filter((name) => name !== "zero"),
-        () => true,
+        { isPlain: () => true, hasBareKeys: unusual.hasBareKeys },
       )
-    : new Encoding(keyPrefix, unusual.edgeCases, (key) => key.startsWith(PROBE_PREFIX));
+    : new Encoding(keyPrefix, unusual.edgeCases, {
+        isPlain: (key) => key.startsWith(PROBE_PREFIX),
+      });
   const forms = survey?.forms ?? new ReplyForms();
   // An edge case may have a form of its own: the empty text, for one, is its own base64.
   for (const [kind, form] of context.replyForms ?? []) forms.add(kind, form);

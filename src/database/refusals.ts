@@ -8,6 +8,7 @@
 
 import { countEach } from "../../checker/base/lists.js";
 import { formatList } from "../../checker/base/text.js";
+import { PLAIN_KEY } from "../../checker/edge-cases.js";
 import type { Json } from "../../checker/history/event.js";
 import { isMismatchError } from "../../checker/history/outcome.js";
 import type { DataCoverage } from "../../checker/run/run-record.js";
@@ -186,7 +187,7 @@ async function findUsualForm(
  * null must appear literally. The first part that fits counts.
  */
 const PARTS: readonly (readonly [part: string, pattern: string | null])[] = [
-  [String.raw`\w*${KEY}\w+`, String.raw`${OWN_PREFIX}.*`],
+  [String.raw`\w*${KEY}\w+`, String.raw`(?:${OWN_PREFIX}|${PLAIN_KEY}).*`],
   // Every value of a workload has a digit, or is one of these words, or is empty.
   [`"?(?:${HELD}|${EXPECTED}|${REPLACEMENT})"?`, String.raw`(?:\D*\d.*|"?(?:[Nn]ull|[Ff]alse)?"?)`],
   // A code is part of the meaning, and so is a number that is the whole reply.

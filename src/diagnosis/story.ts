@@ -93,7 +93,7 @@ export function listStorySteps(
     .map(toShownOperation)
     .concat(drawn.filter(({ isReadBack }) => isReadBack));
 
-  const { nodes, edgeCases } = readRunRecord(history)!;
+  const { nodes, edgeCases, hasBareKeys } = readRunRecord(history)!;
   const faults = collectFaults(history)
     .filter(({ begin }) => from < begin.index && begin.index < to)
     .filter(({ done }) => !("nothing" in fieldsOf(done)))
@@ -111,7 +111,7 @@ export function listStorySteps(
     proof,
   );
   // An encoding depends on the first value of each key, so it gets the requests in their order.
-  const encoding = new Encoding(config?.database.keyPrefix, edgeCases);
+  const encoding = new Encoding(config?.database.keyPrefix, edgeCases, { hasBareKeys });
   const answers = requests.map((op): StoryEvent => {
     const isProof = proof.includes(op.invoked);
     const isLater = (op.completed ?? Infinity) > to;
@@ -321,7 +321,8 @@ const formatSentKey = (key: string, encoding: Encoding): string =>
 
 /** Names the keys of a sentence as they were sent, which is how the steps of a story name them. */
 export function useSentKeys(sentence: Sentence, history: History, keyPrefix?: string): Sentence {
-  const encoding = new Encoding(keyPrefix, readRunRecord(history)!.edgeCases);
+  const { edgeCases, hasBareKeys } = readRunRecord(history)!;
+  const encoding = new Encoding(keyPrefix, edgeCases, { hasBareKeys });
   return sentence.map((phrase) => {
     if (typeof phrase === "string" || phrase.kind !== "key") return phrase;
 

@@ -30,6 +30,7 @@ import { listTrials, markLoad, readRunRecord } from "../../checker/run/run-recor
 import { listSplits } from "../../checker/run/situations.js";
 import { joinSentences, type Sentence } from "../../checker/sentence.js";
 import { findMisses, type Miss } from "../../checker/staleness/misses.js";
+import { findPrefix } from "../core/encoding.js";
 import type { RecordedMessage } from "../core/message.js";
 import type { TestSpec } from "../core/test-spec.js";
 import {
@@ -624,6 +625,7 @@ function describeAlias(
     picture.kind === "transactions" ? picture.edges.filter((each) => each.key !== null) : [];
   const name = key ?? (edge === undefined ? null : formatKey(edge.key));
   if (prefix === undefined || name === null) return "";
+  if (findPrefix(name, prefix, readRunRecord(history)?.hasBareKeys) === "") return "";
 
   const edgeCase = findEdgeCase(name, readRunRecord(history)?.edgeCases ?? []);
   const { pads, isPaddedAtEnd = false }: EdgeCase = edgeCase === null ? {} : EDGE_CASES[edgeCase];

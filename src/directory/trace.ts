@@ -7,6 +7,7 @@ import { isArray, type Json } from "../../checker/base/json.js";
 import { addTo } from "../../checker/base/lists.js";
 import { memoize } from "../../checker/base/memoize.js";
 import { formatCount } from "../../checker/base/text.js";
+import { PLAIN_KEY } from "../../checker/edge-cases.js";
 import {
   clientOf,
   findAnsweringNode,
@@ -14,7 +15,9 @@ import {
   type Operation,
 } from "../../checker/history/operation.js";
 import { listLeaderships } from "../../checker/run/leaders.js";
+import { readRunRecord } from "../../checker/run/run-record.js";
 import { OWN_PREFIX } from "../core/client.js";
+import { findPrefix } from "../core/encoding.js";
 import { formatExchange, shorten } from "../core/exchange-text.js";
 import { hideSecrets } from "../core/secrets.js";
 import { matchNames } from "../diagnosis/format.js";
@@ -37,6 +40,8 @@ const LINES_MAX = { failure: 6, named: 30, unusual: 30, other: 300 };
 /** A line of this many characters takes about three rows of the page. */
 const LINE_LENGTH = 240;
 
+const ANY_KEY = new RegExp(String.raw`${OWN_PREFIX}|\b${PLAIN_KEY}\b`);
+
 export interface TraceSource extends RecordedActivity {
   readonly history: History;
   readonly keyPrefix: string;
@@ -50,7 +55,9 @@ export interface TraceSource extends RecordedActivity {
  */
 export function traceViolation(violation: Violation, source: TraceSource): Trace {
   const operations = chooseOperations(violation, source.history);
-  const key = violation.key === null ? null : source.keyPrefix + violation.key;
+  const { hasBareKeys } = readRunRecord(source.history) ?? {};
+  const { key: own } = violation;
+  const key = own === null ? null : findPrefix(own, source.keyPrefix, hasBareKeys) + own;
   const values = listDistinctiveValues(operations, source);
   const names = matchNames(key, values);
 
@@ -173,8 +180,7 @@ function listDistinctiveValues(
       )!;
       const pattern = matchNames(null, [text]);
       const isAmbiguous = logs.some(
-        (line) =>
-          line.time < invokedTime && pattern.test(line.text) && !line.text.includes(OWN_PREFIX),
+        (line) => line.time < invokedTime && pattern.test(line.text) && !ANY_KEY.test(line.text),
       );
       return isAmbiguous ? [] : text;
     }),
@@ -194,7 +200,7 @@ function chooseLogLines(
     values,
     walk,
   }: Pick<Trace, "key" | "values"> & { walk: { from: number; to: number } | null },
-  { history, logs, keyPrefix }: TraceSource,
+  { history, logs }: TraceSource,
 ): Pick<Trace, "lines" | "omitted"> {
   const start =
     (walk?.from ?? Math.min(...operations.map(({ invokedTime }) => invokedTime))) - MARGIN;
@@ -214,8 +220,7 @@ function chooseLogLines(
   const keyPattern = matchNames(key, []);
   const valuePattern = matchNames(null, values);
   const isNamed = ({ text }: LogLine): boolean =>
-    keyPattern.test(text) ||
-    (valuePattern.test(text) && (key === null || !text.includes(keyPrefix)));
+    keyPattern.test(text) || (valuePattern.test(text) && (key === null || !ANY_KEY.test(text)));
   const replicated = logs.filter(
     ({ after, text }) => after > end && after <= end + MARGIN && keyPattern.test(text),
   );

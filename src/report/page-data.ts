@@ -179,7 +179,12 @@ const describeSetup = (config: RunConfig): Payload["setup"] => [
   ["Workload", describeWorkload(config)],
   ...(config.database.keyPrefix === undefined
     ? []
-    : [["Keys", `begin with ${config.database.keyPrefix} in the database and its logs`] as const]),
+    : [
+        [
+          "Keys",
+          `begin with ${config.database.keyPrefix} in the database and its logs${config.nemesis.search ? ", unless a story names them without" : ""}`,
+        ] as const,
+      ]),
   [
     "Clients",
     `${formatNumber(config.concurrency)}${config.rate === null ? "" : `, ${formatNumber(config.rate)} operations/s`}`,
@@ -207,7 +212,7 @@ const findTrace = (
   traces.find(
     (trace) =>
       trace.operations.join() === operations.join() &&
-      trace.key === (key && `${config?.database.keyPrefix}${key}`),
+      [key, key && `${config?.database.keyPrefix}${key}`].includes(trace.key),
   ) ?? null;
 
 /** A message that took longer than this is shown as late. Links without a fault are faster. */

@@ -55,3 +55,13 @@ test("without edge cases, only the prefix is added", () => {
     expect([encoding.encodeKey(key), encoding.encodeValue(key, 1)]).toEqual([`run${key}`, 1]);
   }
 });
+
+test("on a new cluster the keys of walks are bare, and other keys of the store are not taken for them", () => {
+  const encoding = new Encoding("run", [], { hasBareKeys: true });
+  const names = ["v17", "s3", "probeK1"].map((key) => encoding.encodeKey(key));
+
+  expect(names).toEqual(["v17", "runs3", "runprobeK1"]);
+  expect(names.map((name) => encoding.decodeKey(name))).toEqual(["v17", "s3", "probeK1"]);
+  expect([...names, "version", "v1.2"].filter((name) => encoding.isOwn(name))).toEqual(names);
+  expect(new Encoding("run").isOwn("v17")).toBe(false);
+});
