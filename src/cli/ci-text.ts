@@ -11,8 +11,8 @@ import {
   listSituationLines,
   listUnreached,
 } from "../../checker/run/situations.js";
+import type { TestResult } from "../batch/ci/policy.js";
 import { type Attempt, listLogged } from "../batch/ci/policy.js";
-import type { TestResult } from "../batch/ci/run-tests.js";
 import { escapeInvisible } from "../diagnosis/format.js";
 import type { Outline } from "../diagnosis/outline.js";
 import { RUN_FILES } from "../directory/files.js";
@@ -59,8 +59,9 @@ export function formatTestResult(result: TestResult, style: Style, isVerbose = f
       .split("\n")
       .flatMap((line) => wrap(escapeInvisible(line), Math.max(40, style.columns - 10)));
   const lastNotPassed = attempts.findLast((attempt) => attempt.outcome !== "pass");
+  const hasFailedToRun = outline === undefined && dir === null && outcome === "unknown";
   const [advice, ...more] = describeNextStep(
-    outline === undefined ? "the-run-failed" : outline.nextStep,
+    hasFailedToRun ? "the-run-failed" : (outline?.nextStep ?? null),
   );
 
   const lines = [...details];

@@ -9,6 +9,8 @@
 import { realpathSync } from "node:fs";
 import { join, relative } from "node:path";
 import { formatCount } from "../../checker/base/text.js";
+import { decideOutcome, describeFailure } from "../batch/ci/policy.js";
+import { openSuiteResults } from "../batch/ci/suite-results.js";
 import { type RegressionTest, writeRegressionTest } from "../batch/shrink/regression-test.js";
 import { findHit, type Rerun } from "../batch/shrink/repeat-test.js";
 import { type Repetition, repeatViolation } from "../batch/shrink/repeat-violation.js";
@@ -22,6 +24,7 @@ import { RUN_FILES } from "../directory/files.js";
 import { requireResourcesOfAll } from "../harness/requirements.js";
 import { formatLikeCommand } from "../harness/run-test.js";
 import { readWalk } from "../plan/walk.js";
+import { findSeedOfPart, readWantedPart, WHOLE } from "../search/part.js";
 import { exitCodeOf, UsageError } from "./exit.js";
 import { openReport } from "./open-report.js";
 import { ProgressLine } from "./progress-line.js";
@@ -33,6 +36,7 @@ import { paint, readTerminalStyle, type Style } from "./verdict-text.js";
 export interface RepeatFlags {
   readonly like: string;
   readonly out: string;
+  readonly shard?: string;
   readonly verbose?: boolean;
   readonly allowUntested?: boolean;
   readonly failFast?: boolean;
@@ -49,6 +53,7 @@ export async function repeatRun(resolved: ResolvedTest, flags: RepeatFlags): Pro
     flags.allowUntested &&
       "--allow-untested has no effect when --like repeats a violation (only reruns that test the database confirm a fix)",
   ].filter((problem) => typeof problem === "string");
+  const part = readWantedPart(flags.shard, refused);
   if (refused.length > 0) throw new UsageError("invalid options:", refused);
 
   // A link such as runs/latest will point to another run by the time that a fix is ready.
@@ -61,13 +66,26 @@ export async function repeatRun(resolved: ResolvedTest, flags: RepeatFlags): Pro
   };
   await requireResourcesOfAll([resolved], print);
 
+  const out = join(flags.out, "reruns");
+  const { seed, expectedChecks: expect } = resolved.test;
+  const test = { name: `reruns of ${dir}`, index: 0, expect, expected: "valid" } as const;
+  const planned = { file: dir, seed, options: [], part };
+  const { earlier, append } = openSuiteResults(out, "results", {
+    ...planned,
+    tests: [{ ...test, unknown: "fail", resolved }],
+  });
+  if (earlier !== null) print(`continuing the results in ${earlier.dir}`);
+
   const shutdown = handleShutdown((name) => print(`${name}: stopping the reruns in progress`));
   let count = 0;
   const repetition = await repeatViolation({
     dir,
     resolved,
-    out: join(flags.out, "reruns"),
+    out,
     command,
+    seed: findSeedOfPart(seed, part ?? WHOLE),
+    earlier: earlier?.reruns,
+    onRecord: (record) => append({ kind: "rerun", ...record }),
     failFast: flags.failFast === true,
     signal: shutdown.signal,
     // Only a rerun that shows something new keeps its folder, and gets a line.
@@ -83,6 +101,16 @@ export async function repeatRun(resolved: ResolvedTest, flags: RepeatFlags): Pro
       violation: undefined,
     },
   }).finally(() => shutdown.release());
+
+  if (!shutdown.signal.aborted) {
+    const { status, tally } = repetition;
+    const because = `the same violation in ${tally.same} of ${formatCount(tally.counted, "rerun")}`;
+    const { outcome } = decideOutcome({ ...test, unknown: "fail" }, { status, because });
+    const { attempts, ...failure } = describeFailure(because, test.name, command);
+    const attempt = { ...attempts[0]!, outcome, dir: findShown(repetition)?.dir ?? null };
+    append({ kind: "result", result: { ...failure, outcome, attempts: [attempt] } });
+    append({ kind: "end" });
+  }
 
   const { measured, before } = repetition;
   const rate = measured ?? before;

@@ -39,6 +39,7 @@ interface Flags {
   readonly db?: string;
   readonly workload?: string | true;
   readonly like?: string;
+  readonly shard?: string;
   readonly open?: boolean;
   readonly verbose?: boolean;
   readonly out: string;
@@ -58,6 +59,7 @@ More options: add --mode raft, --workload bank, --nemesis kill or --all`;
 export function runCommand(): Command {
   const command = addOptions(new Command("run"), RUN_OPTIONS)
     .addOption(new Option("--like <run>", "repeat a run, or only its violation").helpGroup("Test:"))
+    .option("--shard <k/n>", "with --like: run part k of n, which kvtest ci --merge joins")
     .option("--fail-fast", "stop the clients at the first violation")
     .optionsGroup(OUTPUT_GROUP)
     .option("--open", "open the report in a browser")
@@ -85,6 +87,7 @@ const OTHER_FLAGS: readonly string[] = [
   "dbImage",
   "hosts",
   "via",
+  "shard",
   "out",
   "json",
   "quiet",
@@ -156,6 +159,11 @@ async function runOnce(flags: Flags, args: readonly string[]): Promise<number> {
   if (like !== undefined && hasViolationToCount(resolved, like)) {
     const { repeatRun } = await import("./repeat-run.js");
     return repeatRun(resolved, { ...flags, like });
+  }
+  if (flags.shard !== undefined) {
+    throw new UsageError("invalid options:", [
+      `--shard ${flags.shard}: a single run has no parts (expected --like with a violation of real nodes)`,
+    ]);
   }
 
   const quiet = flags.quiet === true || flags.json === true;

@@ -1,9 +1,9 @@
 /** The library's form of `kvtest ci`. */
 
 import type { Validity } from "../../checker/verdict.js";
+import type { TestResult } from "../batch/ci/policy.js";
 import { listLogged } from "../batch/ci/policy.js";
 import type { EndedSuite, SuiteDisplay } from "../batch/ci/run-suite.js";
-import type { TestResult } from "../batch/ci/run-tests.js";
 import type { SelectedSuite } from "../batch/ci/select-tests.js";
 import { UsageError } from "../core/usage-error.js";
 import type { Duration } from "../option.js";

@@ -26,7 +26,7 @@ const JOB_RUNNERS: readonly JobRunner[] = [
   { name: "Kubernetes", index: "JOB_COMPLETION_INDEX", count: null },
 ];
 
-export const COUNT_VARIABLE = "KVTEST_SHARDS";
+const COUNT_VARIABLE = "KVTEST_SHARDS";
 /** The only part of a search that is not divided. */
 export const WHOLE: Part = { index: 0, count: 1 };
 
@@ -73,3 +73,16 @@ export function readPart(
 const isSet = (text: string | undefined): boolean => text !== undefined && text !== "";
 const isCount = (value: number, min: number): boolean =>
   Number.isInteger(value) && value >= min && value <= PARTS_MAX;
+
+/**
+ * Like `readPart`, for a command that a CI server may run in jobs which it has numbered for another
+ * purpose. The user must ask for the part to be read from the environment.
+ */
+export const readWantedPart = (flag: string | undefined, problems: string[]): Part | null =>
+  readPart(flag, isSet(process.env[COUNT_VARIABLE]) ? process.env : {}, problems);
+
+/** Each part searches with seeds of its own. This distance exceeds those that one part uses. */
+const SEEDS_PER_PART = 1_000_003;
+
+export const findSeedOfPart = (seed: number, { index }: Part): number =>
+  (seed + index * SEEDS_PER_PART) % 2 ** 32;

@@ -1,8 +1,12 @@
 /** How often a violation is repeated, and when it counts as fixed. */
 
+import { pick } from "es-toolkit";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import type { RerunRecord } from "../../src/batch/shrink/reruns.js";
 import { countConfirmations } from "../../src/batch/shrink/reruns.js";
 import type { Trial } from "../../src/core/trial.js";
+import { rounds } from "../support/rounds.js";
 import { play, type RerunResult, type Script, TRIALS } from "./play-reruns.js";
 
 const BEFORE = { trials: TRIALS.slice(-1), hits: 7, reruns: 10, missed: 0 };
@@ -179,4 +183,21 @@ test.each<[string, string, Script, string]>([
 test("a whole measurement replaces the earlier rate, and a part of one is better than none", async () => {
   expect((await play("s", { before: BEFORE })).measured).toMatchObject({ hits: 10, reruns: 10 });
   expect((await play("ps!")).measured).toMatchObject({ hits: 1, reruns: 2 });
+});
+
+test("reruns that continue from their records end as if they had not been stopped", async () => {
+  const letters = fc.stringMatching(/^[spppm]{1,9}$/);
+  const check = async (text: string, share: number): Promise<void> => {
+    const records: RerunRecord[] = [];
+    const whole = await play(text, { onRecord: (record) => records.push(record) });
+
+    const count = Math.floor(share * records.length);
+    const earlier = JSON.parse(JSON.stringify(records.slice(0, count))) as RerunRecord[];
+    const rest = text.slice(count % text.length) + text.slice(0, count % text.length);
+    const continued = await play(rest, { earlier });
+    expect(continued).toMatchObject(pick(whole, ["status", "series", "tally", "measured"]));
+  };
+  await fc.assert(fc.asyncProperty(letters, fc.constantFrom(0.1, 0.4, 0.7, 0.9), check), {
+    numRuns: rounds(300),
+  });
 });

@@ -68,6 +68,7 @@ test.each([
   "sweep --resume x --nodes 3",
   "campaign --merge x --runs 3",
   "ci --merge x --shard 1/2",
+  "run --simulate --shard 1/2",
   "ci --list --junit x.xml",
   "doctor --via {}",
   "report --json",

@@ -1,7 +1,7 @@
 /** Reads what `kvtest ci` and `kvtest campaign` print with `--json`, and what they record. */
 
 import { existsSync } from "node:fs";
-import type { TestResult } from "../../src/batch/ci/run-tests.js";
+import type { TestResult } from "../../src/batch/ci/policy.js";
 import { findResultFolders, readSuiteFile } from "../../src/batch/ci/suite-results.js";
 
 export const parseResults = (stdout: string): readonly TestResult[] =>

@@ -10,7 +10,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import type { TestResult } from "../../src/batch/ci/run-tests.js";
+import type { TestResult } from "../../src/batch/ci/policy.js";
 import { findFreePorts } from "../../src/cluster/free-ports.js";
 import type { SearchRecord } from "../../src/search/records.js";
 import { kvtest, listProcesses, repoRoot, until } from "../cli/kvtest.js";

@@ -13,9 +13,9 @@ import { requireValue, UsageError } from "../../core/usage-error.js";
 import { formatLikeCommand } from "../../harness/run-test.js";
 import { duration, type Given, integer, parseValue } from "../../option.js";
 import { REFERENCE } from "../../reference/reference.js";
-import { readPart, WHOLE } from "../../search/part.js";
+import { findSeedOfPart, readPart, WHOLE } from "../../search/part.js";
 import type { DrawnTests } from "../../search/subjects.js";
-import { findSeedOfPart, type SelectedSuite } from "../ci/select-tests.js";
+import type { SelectedSuite } from "../ci/select-tests.js";
 import {
   combineSettings,
   formatArguments,

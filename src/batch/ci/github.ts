@@ -5,7 +5,7 @@
 
 import { sumBy } from "es-toolkit";
 import type { SuiteTest } from "../../config/suite.js";
-import type { TestResult } from "./run-tests.js";
+import type { TestResult } from "./policy.js";
 
 /**
  * Returns workflow commands, one per line: errors for tests that did not pass, warnings for flaky

@@ -3,8 +3,8 @@
 import { sumBy } from "es-toolkit";
 import { listSituationLines } from "../../../checker/run/situations.js";
 import { escapeInvisible } from "../../diagnosis/format.js";
+import type { TestResult } from "./policy.js";
 import { type Attempt, listLogged } from "./policy.js";
-import type { TestResult } from "./run-tests.js";
 
 /**
  * Earlier attempts are written as `flakyFailure` or `rerunFailure`, like Maven Surefire does.

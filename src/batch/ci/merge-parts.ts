@@ -1,15 +1,15 @@
-/** Joins the results that the parts of a suite or a campaign have written. It runs nothing. */
+/** Joins the results that the parts of a suite, a campaign or reruns have written. It runs nothing. */
 
 import { existsSync } from "node:fs";
 import { maxBy, range } from "es-toolkit";
 import { formatList } from "../../../checker/base/text.js";
+import { quoteArgument } from "../../core/quote-argument.js";
 import { UsageError } from "../../core/usage-error.js";
 import { readVersionOfKvtest } from "../../core/version.js";
 import { findChangeSince } from "../../search/program-state.js";
 import { keepSettled, listClusterRecords } from "../../search/records.js";
 import { joinClusters, joinReasons } from "../../search/summary.js";
-import { decideOutcome } from "./policy.js";
-import { describeFailure, type TestResult } from "./run-tests.js";
+import { decideOutcome, describeFailure, type TestResult } from "./policy.js";
 import {
   findDifference,
   findResultFolders,
@@ -25,6 +25,7 @@ import {
  * @throws UsageError if a path does not exist, or there are no results
  */
 export function mergeParts(paths: readonly string[]) {
+  const command = ["npx kvtest ci --merge", ...paths.map(quoteArgument)].join(" ");
   const absent = paths.filter((path) => !existsSync(path));
   const dirs = absent.length > 0 ? [] : paths.flatMap(findResultFolders);
   const files = dirs.map(readSuiteFile).filter((file) => file !== null);
@@ -45,7 +46,7 @@ export function mergeParts(paths: readonly string[]) {
   const gaps = [...unreadable.map((dir) => `${dir} has no valid header`), ...listGaps(files)];
   const results = [
     ...header.tests.flatMap((test) => mergeTest(test, files)),
-    ...gaps.map((gap) => describeFailure(gap, "all parts", "the command of that part")),
+    ...gaps.map((gap) => describeFailure(gap, "all parts", command)),
   ];
   return { header, results };
 }
@@ -80,6 +81,8 @@ function mergeTest(test: SuiteHeader["tests"][number], files: readonly SuiteFile
   const clusters = files.flatMap(({ records }) =>
     listClusterRecords(keepSettled(records.filter((record) => record.test === test.name))),
   );
+  if (clusters.length === 0) return results;
+
   const status = clusters.some((one) => one.status === "invalid") ? "invalid" : "valid";
   const undecided = results.filter(({ attempts }) => attempts.at(-1)!.verdict === "unknown");
   const deciding = clusters.filter((one) => one.status === status);

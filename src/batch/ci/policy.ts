@@ -3,6 +3,7 @@
 import type { RunVerdict } from "../../../checker/judge.js";
 import { toValidity, type Validity } from "../../../checker/verdict.js";
 import type { SuiteTest } from "../../config/suite.js";
+import { hideInCommand } from "../../core/secrets.js";
 import type { Outline } from "../../diagnosis/outline.js";
 
 /** The outcome is unknown if the test is inconclusive and the suite does not accept that. */
@@ -31,6 +32,52 @@ export interface Attempt {
   /** Absent when the run failed. */
   readonly outline?: Outline;
   readonly tookMs: number;
+}
+
+export interface TestResult {
+  readonly name: string;
+  readonly index: number;
+  readonly expected: "valid" | "invalid";
+  readonly expect: readonly string[];
+  /** The outcome of the last attempt. */
+  readonly outcome: TestOutcome;
+  readonly because: string;
+  /** Whether it passed after an earlier attempt had not. */
+  readonly flaky: boolean;
+  /** All attempts, at least one. Only the last one can be conclusive. */
+  readonly attempts: readonly Attempt[];
+}
+
+/**
+ * Creates a result for a test that could not run to its end, or for a whole suite that could not
+ * start, so that a CI server shows the failure.
+ */
+export function describeFailure(
+  because: string,
+  name = "kvtest ci",
+  command = "npx kvtest ci",
+): TestResult {
+  const failure = { outcome: "unknown", because } as const;
+  const attempt = {
+    ...failure,
+    dir: null,
+    otherDirs: [],
+    seed: 0,
+    command: hideInCommand(command),
+    verdict: "unknown",
+    details: [],
+    logged: [],
+    tookMs: 0,
+  } as const;
+  return {
+    ...failure,
+    name,
+    index: 0,
+    expected: "valid",
+    expect: [],
+    flaky: false,
+    attempts: [attempt],
+  };
 }
 
 /** Compares the verdict with the expected one. */

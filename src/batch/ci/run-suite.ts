@@ -4,25 +4,13 @@ import { join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { formatSuiteCommand, type SuiteTest } from "../../config/suite.js";
 import { completeObserver } from "../../core/observer.js";
-import { readVersionOfKvtest } from "../../core/version.js";
-import { createDirectory, formatRunId } from "../../directory/create-run.js";
 import { requireResourcesOfAll } from "../../harness/requirements.js";
 import { PAGE_FILES } from "../../report/page-summary.js";
-import { WHOLE } from "../../search/part.js";
-import { readProgramState } from "../../search/program-state.js";
-import { RESULTS_FILE } from "../../search/records.js";
-import { openResults } from "../../search/results-file.js";
-import { judgeSuite } from "./policy.js";
-import {
-  describeFailure,
-  type RunTestsOptions,
-  runTests,
-  type SelectedTest,
-  type TestResult,
-} from "./run-tests.js";
+import { describeFailure, judgeSuite, type TestResult } from "./policy.js";
+import { type RunTestsOptions, runTests, type SelectedTest } from "./run-tests.js";
 import { listTrials, type SelectedSuite } from "./select-tests.js";
 import { writeSuitePage } from "./suite-page.js";
-import { findDifference, findUnfinished, namePart, type SuiteHeader } from "./suite-results.js";
+import { openSuiteResults } from "./suite-results.js";
 
 /** What a suite has come to, were it to end now. */
 export interface SuiteState {
@@ -84,11 +72,12 @@ export async function runSelectedSuite(selected: SelectedSuite, controls: SuiteC
 
   const { note } = completeObserver(controls.runObserver);
   await requireResourcesOfAll([...new Set(runs.map(({ test }) => test.resolved))], note);
-  const { header, earlier } = findFolder(selected, out);
-  const dir = earlier?.dir ?? header.dir;
-  const append = openResults(join(dir, RESULTS_FILE));
-  if (earlier === null) append(header);
-  else note(`continuing the results in ${dir}`);
+  const { dir, header, earlier, append } = openSuiteResults(out, campaign ? "campaign" : "suite", {
+    ...selected,
+    file,
+    tests: selected.named.map(({ index, test }) => ({ ...test, index })),
+  });
+  if (earlier !== null) note(`continuing the results in ${dir}`);
 
   const results = await runTests({
     ...controls,
@@ -145,35 +134,4 @@ export async function runSelectedSuite(selected: SelectedSuite, controls: SuiteC
     unfinished: listUnfinished().map(({ test }) => test.name),
     state: describeState(),
   };
-}
-
-/** Finds the unfinished results of the same part, or else creates a folder for new ones. */
-function findFolder({ suite, seed, named, part, options, campaign }: SelectedSuite, out: string) {
-  const startedAt = new Date();
-  const databases = named.map(({ test }) => test.resolved.database);
-  const header: SuiteHeader = {
-    kind: "header",
-    version: readVersionOfKvtest(),
-    startedAt: startedAt.toISOString(),
-    dir: "",
-    file: suite.file,
-    seed,
-    part: part ?? WHOLE,
-    program: part === null ? undefined : readProgramState(databases, suite.file),
-    options,
-    tests: named.map(({ index, test: { name, expect, expected, unknown, resolved } }) => {
-      const { database, nemesis } = resolved.test;
-      const title = database.title ?? database.name;
-      return { name, index, expect, expected, unknown, database: title, faults: nemesis.faults };
-    }),
-  };
-
-  const earlier = part && findUnfinished(out, part);
-  if (earlier?.header.seed === seed && findDifference(earlier.header, header) === null) {
-    return { header: earlier.header, earlier };
-  }
-
-  const words = [campaign === undefined ? "suite" : "campaign", ...(part ? [namePart(part)] : [])];
-  const dir = join(out, createDirectory(out, formatRunId(startedAt, words)));
-  return { header: { ...header, dir }, earlier: null };
 }

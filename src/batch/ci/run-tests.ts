@@ -33,24 +33,11 @@ import {
   type Attempt,
   countsIfInterrupted,
   decideOutcome,
+  describeFailure,
   shouldRetry,
-  type TestOutcome,
+  type TestResult,
 } from "./policy.js";
 import type { SuiteFile, TestRecord } from "./suite-results.js";
-
-export interface TestResult {
-  readonly name: string;
-  readonly index: number;
-  readonly expected: "valid" | "invalid";
-  readonly expect: readonly string[];
-  /** The outcome of the last attempt. */
-  readonly outcome: TestOutcome;
-  readonly because: string;
-  /** Whether it passed after an earlier attempt had not. */
-  readonly flaky: boolean;
-  /** All attempts, at least one. Only the last one can be conclusive. */
-  readonly attempts: readonly Attempt[];
-}
 
 interface SuiteObserver {
   begin(test: SuiteTest, index: number, attempt: number): void;
@@ -90,38 +77,6 @@ export interface RunTestsOptions extends Pick<SearchOptions, "jobs" | "forMs" | 
   readonly runObserver: Partial<RunObserver>;
   /** The command line that repeats the test. */
   readonly command: (test: SuiteTest, seed: number) => string;
-}
-
-/**
- * Creates a result for a test that could not run to its end, or for a whole suite that could not
- * start, so that a CI server shows the failure.
- */
-export function describeFailure(
-  because: string,
-  name = "kvtest ci",
-  command = "npx kvtest ci",
-): TestResult {
-  const failure = { outcome: "unknown", because } as const;
-  const attempt = {
-    ...failure,
-    dir: null,
-    otherDirs: [],
-    seed: 0,
-    command: hideInCommand(command),
-    verdict: "unknown",
-    details: [],
-    logged: [],
-    tookMs: 0,
-  } as const;
-  return {
-    ...failure,
-    name,
-    index: 0,
-    expected: "valid",
-    expect: [],
-    flaky: false,
-    attempts: [attempt],
-  };
 }
 
 /** Returns the completed results when the signal is aborted, or after a failure with `failFast`. */
@@ -203,8 +158,7 @@ async function shrinkWalk(
       jobs: options.jobs,
       signal: AbortSignal.any([options.signal, overdue.signal]),
       onProgress: (progress) => options.observer.shrinking?.(progress),
-      onRerun: ({ result, text, seed }) =>
-        options.append({ kind: "rerun", test: name, seed, result, text }),
+      onRecord: (record) => options.append({ kind: "rerun", test: name, ...record }),
       observer: { warning },
     });
     if (story.length > 0) return { story, dir: shortest!.hit.dir };

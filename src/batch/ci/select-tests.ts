@@ -8,7 +8,7 @@ import { resolveTest } from "../../config/resolve-test.js";
 import { loadSuite, type Suite, type SuiteTest } from "../../config/suite.js";
 import { UsageError } from "../../core/usage-error.js";
 import { duration, integer, parseValue } from "../../option.js";
-import { COUNT_VARIABLE, type Part, readPart, WHOLE } from "../../search/part.js";
+import { findSeedOfPart, type Part, readWantedPart, WHOLE } from "../../search/part.js";
 import { joinShares } from "../../search/subjects.js";
 import type { SelectedTest } from "./run-tests.js";
 import { findUnfinished } from "./suite-results.js";
@@ -176,19 +176,12 @@ const withSeedOfRepetition = (indexed: SelectedTest, repetition: number): Select
  * retry has the seed of the next repetition.
  */
 const SEEDS_PER_REPETITION = 101;
-/** Likewise, this exceeds the seeds of all repetitions. */
-const SEEDS_PER_PART = 1_000_003;
-
-export const findSeedOfPart = (seed: number, { index }: Part): number =>
-  (seed + index * SEEDS_PER_PART) % 2 ** 32;
 
 function parseSelection(flags: SelectionOptions) {
   const problems: string[] = [];
   const selection = {
     repeat: parseValue("--runs", flags.runs, integer({ min: 1, max: 1000 }), problems) ?? 1,
-    // A CI server that numbers its jobs may use them for other things than this suite, so the user
-    // must ask for the part to be read from there.
-    part: readPart(flags.shard, process.env[COUNT_VARIABLE] ? process.env : {}, problems),
+    part: readWantedPart(flags.shard, problems),
     forMs:
       parseValue(
         "--for",

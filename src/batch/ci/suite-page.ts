@@ -21,8 +21,8 @@ import {
   renderSection,
 } from "../../report/runs-page.js";
 import { renderSituations } from "../../report/sections.js";
+import type { TestResult } from "./policy.js";
 import { listLogged, type TestOutcome } from "./policy.js";
-import type { TestResult } from "./run-tests.js";
 import type { SuiteHeader } from "./suite-results.js";
 
 export interface FinishedSuite extends Pick<SuiteHeader, "file" | "startedAt" | "seed" | "tests"> {

@@ -1,18 +1,26 @@
 /**
- * The `results.jsonl` of a suite or a campaign: a header, the records of its searches, and the result
+ * The `results.jsonl` of a suite, a campaign or reruns: a header, the records of its searches, and the result
  * of each test. A part that was killed continues from its file, and the files of all parts are merged.
  */
 
 import { existsSync, lstatSync, readdirSync, statSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { escapeRegExp } from "es-toolkit";
+import { escapeRegExp, pick } from "es-toolkit";
 import * as z from "zod";
-import { PARTS_MAX, type Part } from "../../search/part.js";
-import { compareProgramStates, programStateSchema } from "../../search/program-state.js";
+import type { ResolvedTest } from "../../core/resolved-test.js";
+import { readVersionOfKvtest } from "../../core/version.js";
+import { createDirectory, formatRunId } from "../../directory/create-run.js";
+import { PARTS_MAX, type Part, WHOLE } from "../../search/part.js";
+import {
+  compareProgramStates,
+  programStateSchema,
+  readProgramState,
+} from "../../search/program-state.js";
 import { RESULTS_FILE, type SearchRecord } from "../../search/records.js";
-import { readResults } from "../../search/results-file.js";
-import type { TestResult } from "./run-tests.js";
+import { openResults, readResults } from "../../search/results-file.js";
+import type { RerunRecord } from "../shrink/reruns.js";
+import type { TestResult } from "./policy.js";
 
 const headerSchema = z.object({
   kind: z.literal("header"),
@@ -51,7 +59,8 @@ type Line =
   | SuiteHeader
   | TestRecord
   | { readonly kind: "result"; readonly result: TestResult }
-  | { readonly kind: "rerun" | "end" };
+  | (RerunRecord & { readonly kind: "rerun" })
+  | { readonly kind: "end" };
 
 export interface SuiteFile {
   readonly header: SuiteHeader;
@@ -59,6 +68,7 @@ export interface SuiteFile {
   readonly records: readonly TestRecord[];
   /** Those of the records that follow the last result, and so belong to a test that has not ended. */
   readonly open: readonly TestRecord[];
+  readonly reruns: readonly RerunRecord[];
   readonly results: readonly TestResult[];
   readonly isFinished: boolean;
   /** The number of the first line that is not as it was written, or follows a lost one. */
@@ -91,6 +101,7 @@ export function readSuiteFile(dir: string): SuiteFile | null {
     dir,
     records: lines.filter(isRecord),
     open: lines.slice(lines.findLastIndex(({ kind }) => kind === "result") + 1).filter(isRecord),
+    reruns: lines.filter((line) => line.kind === "rerun"),
     results: lines.flatMap((line) => (line.kind === "result" ? line.result : [])),
     isFinished: !read.isTorn && lines.at(-1)!.kind === "end",
     damaged: read.lines.indexOf(undefined) + 1 || null,
@@ -111,8 +122,54 @@ export function findResultFolders(path: string): readonly string[] {
     .flatMap(findResultFolders);
 }
 
+/** What a command is about to run. */
+interface Planned extends Pick<SuiteHeader, "file" | "seed" | "options"> {
+  /** Null if the work is not divided. */
+  readonly part: Part | null;
+  readonly tests: readonly (Omit<SuiteHeader["tests"][number], "database" | "faults"> & {
+    readonly resolved: ResolvedTest;
+  })[];
+}
+
+/**
+ * Continues the unfinished results of the same part in `out`, or else begins new ones in a folder
+ * with this name. `earlier` is null in that case.
+ */
+export function openSuiteResults(out: string, name: string, planned: Planned) {
+  const { file, seed, options, part, tests } = planned;
+  const startedAt = new Date();
+  const databases = tests.map(({ resolved }) => resolved.database);
+  const wanted: SuiteHeader = {
+    kind: "header",
+    version: readVersionOfKvtest(),
+    startedAt: startedAt.toISOString(),
+    dir: "",
+    file,
+    seed,
+    part: part ?? WHOLE,
+    program: part === null ? undefined : readProgramState(databases, file),
+    options,
+    tests: tests.map(({ resolved: { test }, ...one }) => ({
+      ...pick(one, ["name", "index", "expect", "expected", "unknown"]),
+      database: test.database.title ?? test.database.name,
+      faults: test.nemesis.faults,
+    })),
+  };
+
+  const found = part && findUnfinished(out, part);
+  const isSame = found?.header.seed === seed && findDifference(found.header, wanted) === null;
+  const earlier = isSame ? found : null;
+  const id = formatRunId(startedAt, part ? [name, namePart(part)] : [name]);
+  const dir = earlier?.dir ?? join(out, createDirectory(out, id));
+  const header = earlier?.header ?? { ...wanted, dir };
+
+  const append = openResults(join(dir, RESULTS_FILE));
+  if (earlier === null) append(header);
+  return { dir, header, earlier, append };
+}
+
 /** The end of the name of a part's folder. */
-export const namePart = ({ index, count }: Part): string => `${index + 1}-of-${count}`;
+const namePart = ({ index, count }: Part): string => `${index + 1}-of-${count}`;
 
 /** The latest results of this part in `out`, unless they are finished or damaged. */
 export function findUnfinished(out: string, part: Part): SuiteFile | null {

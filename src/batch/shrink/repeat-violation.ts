@@ -32,7 +32,8 @@ import { makeReruns, type RerunsInput, type RerunsResult, type Shortest } from "
 import { type FoundViolation, formatFound, summarizeOutcome } from "./run-outcome.js";
 import { planMeasurement, stretchWalks } from "./stretch-walks.js";
 
-export interface RepetitionOptions extends Pick<RerunsInput, "onProgress"> {
+export interface RepetitionOptions
+  extends Pick<RerunsInput, "onProgress" | "earlier" | "onRecord"> {
   /** The folder of the invalid run. The measured rate is saved there. */
   readonly dir: string;
   /** The test of that run, with its trials. */
@@ -45,6 +46,8 @@ export interface RepetitionOptions extends Pick<RerunsInput, "onProgress"> {
   readonly signal: AbortSignal;
   /** The number of clusters. Default: as many as the machine has room for. */
   readonly jobs?: number | null;
+  /** The seed of the first rerun of each series. Default: that of the test. */
+  readonly seed?: number;
   readonly onRerun?: (rerun: Rerun, series: readonly Trial[]) => void;
   /** Receives the progress of each rerun, and the warnings. */
   readonly observer: Partial<RunObserver> & Pick<RunObserver, "warning">;
@@ -91,7 +94,7 @@ export async function repeatViolation(options: RepetitionOptions): Promise<Repet
   // Limits are about the whole run, so a rerun, which is only a part of the run, has no limits.
   // A store that serves nobody has no violation either, so a rerun must not pass without
   // evidence, whatever the test allows.
-  const test = { ...resolved.test, limits: undefined };
+  const test = { ...resolved.test, seed: options.seed ?? resolved.test.seed, limits: undefined };
   const loaded = withOptions(resolved.loaded, { allowUntested: false });
   const rerunnable = { ...resolved, test, loaded };
   // Beside other clusters, clients at full speed would be too late to see a race.
@@ -125,6 +128,8 @@ export async function repeatViolation(options: RepetitionOptions): Promise<Repet
       repeat,
       failFast,
       onProgress: options.onProgress,
+      earlier: options.earlier,
+      onRecord: options.onRecord,
     });
 
     // A violation counts wherever it shows.

@@ -7,6 +7,7 @@
  * shows the violation.
  */
 
+import { createHash } from "node:crypto";
 import { minBy } from "es-toolkit";
 import { memoize } from "../../../checker/base/memoize.js";
 import type { SituationId } from "../../../checker/run/situations.js";
@@ -66,6 +67,9 @@ export interface RerunsInput {
   /** The latest measurement of how often the violation occurs, if there is one. */
   readonly before: MeasuredRate | null;
   readonly repeat: RerunLoop;
+  /** What an earlier process has recorded of the same reruns. Default: nothing. */
+  readonly earlier?: readonly RerunRecord[];
+  readonly onRecord?: (record: RerunRecord) => void;
   readonly onProgress?: (progress: RerunProgress) => void;
   /** Whether the first violation is enough. */
   readonly failFast: boolean;
@@ -106,9 +110,17 @@ export interface RerunsResult {
 
 interface RerunJob {
   readonly series: Series;
-  /** Whether it looks for a smaller series. Otherwise it counts for a rate. */
-  readonly isShrinking: boolean;
+  /** It looks for a smaller series, or counts for the rate of the smallest or of the whole one. */
+  readonly phase: "shrinking" | "smallest" | "whole";
 }
+
+/** A rerun as plain data. Its series is named by a digest, so that no file can bring trials. */
+export interface RerunRecord extends Rerun, Pick<RerunJob, "phase"> {
+  readonly series: string;
+}
+
+const digestSeries = (series: Series): string =>
+  createHash("sha256").update(JSON.stringify(series)).digest("hex").slice(0, 16);
 
 /** The reruns that have ended, in that order, and those in progress. */
 interface RerunState {
@@ -121,11 +133,23 @@ interface RerunState {
  * earlier measurement, it first looks for the shortest series that shows the violation.
  */
 export async function makeReruns(input: RerunsInput): Promise<RerunsResult> {
-  const plan = planReruns(input);
+  // Equal series become one object, so that they share their reruns.
+  const known = new Map<string, Series>();
+  const plan = planReruns(input, (series) => {
+    const digest = digestSeries(series);
+    return known.get(digest) ?? known.set(digest, series).get(digest)!;
+  });
   const records: (RerunJob & Rerun)[] = [];
   const running: RerunJob[] = [];
   const state = { records, running };
   const report = (): void => input.onProgress?.(plan.describe(state));
+
+  for (const record of input.earlier ?? []) {
+    // Choosing makes those series known that could come next.
+    plan.choose(state);
+    const series = known.get(record.series);
+    if (series !== undefined) records.push({ ...record, series });
+  }
 
   const isComplete = await input.repeat({
     isObsolete: (series) => plan.isObsolete(series, state),
@@ -141,6 +165,7 @@ export async function makeReruns(input: RerunsInput): Promise<RerunsResult> {
       if (rerun === null) return true;
 
       records.push({ ...job!, ...rerun });
+      input.onRecord?.({ ...job!, ...rerun, series: digestSeries(series) });
       report();
       // Reruns end after a violation with `failFast`, or if far too many of them do not count.
       const { same, other, missed, unknown, counted } = countResults(records);
@@ -158,15 +183,19 @@ function expectResults({ records, running }: RerunState, isMeant: (job: RerunJob
   return countResults([...records.filter(isMeant), ...passes]);
 }
 
-function planReruns(input: RerunsInput) {
+/** Returns the one object that stands for all equal series. */
+type Unify = (series: Series) => Series;
+
+function planReruns(input: RerunsInput, unify: Unify) {
   const { before, situations = [], resolved } = input;
+  const measuredBefore = before && unify(before.trials);
   // What counts is what the trials went through, and not what they aimed at.
   const trials: Series = input.trials.map((trial) => ({ ...trial, aims: undefined }));
-  const shrinking = planShrinking(input.shrunk ?? trials, input);
+  const shrinking = planShrinking(input.shrunk ?? trials, input, unify);
   const findSmallest = (state: RerunState): Series | null =>
-    before?.trials ?? shrinking.findHit(state)?.series ?? null;
+    measuredBefore ?? shrinking.findHit(state)?.series ?? null;
   const isCounting = ({ records, running }: RerunState): boolean =>
-    before !== null || [...records, ...running].some(({ isShrinking }) => !isShrinking);
+    before !== null || [...records, ...running].some(({ phase }) => phase !== "shrinking");
 
   const needed = before && countConfirmations(before);
   const isFixed = (tally: Tally): boolean =>
@@ -184,7 +213,7 @@ function planReruns(input: RerunsInput) {
   // shortest walk tells the story, but if it is rare, the whole one may show the violation more often.
   const isChosen = (smallest: Series): boolean => before === null && hasWalks(smallest);
   const findWhole = memoize((smallest: Series) =>
-    giveEachNodeTurn(trials.slice(-smallest.length), resolved),
+    unify(giveEachNodeTurn(trials.slice(-smallest.length), resolved)),
   );
   const isRare = (smallest: Series, { same, counted }: Tally): boolean =>
     isChosen(smallest) && same === 0 && counted >= RERUNS_MIN;
@@ -192,20 +221,22 @@ function planReruns(input: RerunsInput) {
   /** The series whose rate is measured, and which jobs count for that. */
   function findSample(smallest: Series, state: RerunState) {
     const ofSmallest = (job: RerunJob): boolean =>
-      job.series === smallest && !(job.isShrinking && isChosen(smallest));
+      job.series === smallest && !(job.phase === "shrinking" && isChosen(smallest));
+    const first = state.records.filter(ofSmallest);
+    const hasMovedOn = [...state.records, ...state.running].some(({ phase }) => phase === "whole");
     const isGivenUp =
-      !state.running.some(ofSmallest) && isRare(smallest, expectResults(state, ofSmallest));
-    if (!isGivenUp) return { series: smallest, counts: ofSmallest };
+      hasMovedOn || (!state.running.some(ofSmallest) && isRare(smallest, countResults(first)));
+    if (!isGivenUp) return { series: smallest, counts: ofSmallest, isGivenUp };
 
-    const series = findWhole(smallest);
-    return { series, counts: (job: RerunJob): boolean => job.series === series };
+    const counts = (job: RerunJob): boolean => job.phase === "whole";
+    return { series: findWhole(smallest), counts, isGivenUp };
   }
 
   /** Returns null if no rerun is wanted before one that is in progress has ended. */
   function choose(state: RerunState): RerunJob | null {
     if (!isCounting(state)) {
       const proposal = shrinking.choose(state);
-      if (proposal !== undefined) return { series: proposal, isShrinking: true };
+      if (proposal !== undefined) return { series: proposal, phase: "shrinking" };
       // The slow reruns may be those with the violation.
       if (state.running.length > 0) return null;
     }
@@ -213,10 +244,10 @@ function planReruns(input: RerunsInput) {
     const smallest = findSmallest(state);
     if (smallest === null) return null;
 
-    const { series, counts } = findSample(smallest, state);
+    const { series, counts, isGivenUp } = findSample(smallest, state);
     const tally = expectResults(state, counts);
-    const isEnough = isDecided(tally) || (series === smallest && isRare(smallest, tally));
-    return isEnough ? null : { series, isShrinking: false };
+    const isEnough = isDecided(tally) || (!isGivenUp && isRare(smallest, tally));
+    return isEnough ? null : { series, phase: isGivenUp ? "whole" : "smallest" };
   }
 
   function describe(state: RerunState): RerunProgress {
@@ -242,11 +273,11 @@ function planReruns(input: RerunsInput) {
       return { status, series: trials, tally, measured: null, shortest: null };
     }
 
-    const { series, counts } = findSample(smallest, state);
+    const { series, counts, isGivenUp } = findSample(smallest, state);
     const sample = state.records.filter(counts);
     const tally = countResults(sample);
     const ofSmallest = state.records.filter((one) => one.series === smallest);
-    const isMeasured = series === smallest && tally.same > 0;
+    const isMeasured = !isGivenUp && tally.same > 0;
     const shortest = before
       ? null
       : {
@@ -285,7 +316,7 @@ function planReruns(input: RerunsInput) {
  * Looks for the smallest series that shows the violation. A series fails only in some of its reruns,
  * so all proposals are tried side by side, and the first that fails replaces them by its own.
  */
-function planShrinking(trials: Series, input: RerunsInput) {
+function planShrinking(trials: Series, input: RerunsInput, unify: Unify) {
   const { resolved, prelude = [] } = input;
   const measure = memoize((series: Series) => measureSeries(series, resolved));
   const isSmaller = (one: Series, other: Series): boolean => {
@@ -294,20 +325,14 @@ function planShrinking(trials: Series, input: RerunsInput) {
     return (a.steps - b.steps || a.requests - b.requests || a.actions - b.actions) < 0;
   };
 
-  // Equal proposals become one object, so that they share their reruns.
-  const known = new Map<string, Series>();
-  const complete = (proposal: Series): Series => {
-    const series = giveEachNodeTurn(proposal, resolved);
-    const text = JSON.stringify(series);
-    if (!known.has(text)) known.set(text, [...prelude, ...series]);
-    return known.get(text)!;
-  };
+  const complete = (proposal: Series): Series =>
+    unify([...prelude, ...giveEachNodeTurn(proposal, resolved)]);
   const whole = complete(trials);
 
   /** The first hit of the smallest series that has one. */
   const findSmallestHit = ({ records }: RerunState) =>
     records
-      .filter(({ result, isShrinking }) => isShrinking && result === "same")
+      .filter(({ result, phase }) => phase === "shrinking" && result === "same")
       .reduce<RerunState["records"][number] | null>(
         (best, hit) => (best === null || isSmaller(hit.series, best.series) ? hit : best),
         null,

@@ -1,6 +1,7 @@
 import { describe, expect, test } from "vitest";
 import { formatAnnotations, formatSummary } from "../../../src/batch/ci/github.js";
 import { formatJunit } from "../../../src/batch/ci/junit.js";
+import type { TestResult } from "../../../src/batch/ci/policy.js";
 import {
   type Attempt,
   countsIfInterrupted,
@@ -8,7 +9,6 @@ import {
   judgeSuite,
   shouldRetry,
 } from "../../../src/batch/ci/policy.js";
-import type { TestResult } from "../../../src/batch/ci/run-tests.js";
 import type { SuiteTest } from "../../../src/config/suite.js";
 
 type Policy = Pick<SuiteTest, "expected" | "unknown" | "retries">;

@@ -1,7 +1,7 @@
 import { mkdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { describeFailure } from "../../../src/batch/ci/run-tests.js";
+import { describeFailure } from "../../../src/batch/ci/policy.js";
 import { type FinishedSuite, writeSuitePage } from "../../../src/batch/ci/suite-page.js";
 import { freshDir } from "../../cli/kvtest.js";
 
