@@ -59,10 +59,7 @@ export function formatTestResult(result: TestResult, style: Style, isVerbose = f
       .split("\n")
       .flatMap((line) => wrap(escapeInvisible(line), Math.max(40, style.columns - 10)));
   const lastNotPassed = attempts.findLast((attempt) => attempt.outcome !== "pass");
-  const hasFailedToRun = outline === undefined && dir === null && outcome === "unknown";
-  const [advice, ...more] = describeNextStep(
-    hasFailedToRun ? "the-run-failed" : (outline?.nextStep ?? null),
-  );
+  const [advice, ...more] = describeNextStep((outline ?? attempts.at(-1)!).nextStep ?? null);
 
   const lines = [...details];
   if (verdict === "invalid" && otherDirs.length > 0) {

@@ -106,7 +106,7 @@ export async function repeatRun(resolved: ResolvedTest, flags: RepeatFlags): Pro
     const { status, tally } = repetition;
     const because = `the same violation in ${tally.same} of ${formatCount(tally.counted, "rerun")}`;
     const { outcome } = decideOutcome({ ...test, unknown: "fail" }, { status, because });
-    const { attempts, ...failure } = describeFailure(because, test.name, command);
+    const { attempts, ...failure } = describeFailure(because, test.name, command, null);
     const attempt = { ...attempts[0]!, outcome, dir: findShown(repetition)?.dir ?? null };
     append({ kind: "result", result: { ...failure, outcome, attempts: [attempt] } });
     append({ kind: "end" });

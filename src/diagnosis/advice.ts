@@ -30,6 +30,8 @@ export const ADVICE = {
     "If the history lacks something, record one that has it. If the reason names an option, add it. If a search was too long, raise --steps-max.",
   "a-checker-failed":
     "Correct the checker, or report the bug if it is one of kvtest. --json prints its stack trace.",
+  "a-part-is-missing":
+    "Run the command of each unfinished part again, which continues it. Merge only the parts of one command and one version of the database.",
 } as const;
 
 export type NextStep = keyof typeof ADVICE;

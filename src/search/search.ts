@@ -151,8 +151,8 @@ class Search {
     return chooseJob({
       shares,
       records: this.records,
-      running: working.flatMap(({ job, jobBeganMs }) =>
-        job === null ? [] : { job, tookMs: nowMs - (jobBeganMs ?? nowMs) },
+      running: working.flatMap(({ job, jobBeganMs, startedMs }) =>
+        job === null ? [] : { job, tookMs: nowMs - (jobBeganMs ?? startedMs) },
       ),
       others: others.length,
       // A new cluster must have time to start, and as much again to be worth that.

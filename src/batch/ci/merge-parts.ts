@@ -46,7 +46,7 @@ export function mergeParts(paths: readonly string[]) {
   const gaps = [...unreadable.map((dir) => `${dir} has no valid header`), ...listGaps(files)];
   const results = [
     ...header.tests.flatMap((test) => mergeTest(test, files)),
-    ...gaps.map((gap) => describeFailure(gap, "all parts", command)),
+    ...gaps.map((gap) => describeFailure(gap, "all parts", command, "a-part-is-missing")),
   ];
   return { header, results };
 }

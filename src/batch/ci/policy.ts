@@ -4,6 +4,7 @@ import type { RunVerdict } from "../../../checker/judge.js";
 import { toValidity, type Validity } from "../../../checker/verdict.js";
 import type { SuiteTest } from "../../config/suite.js";
 import { hideInCommand } from "../../core/secrets.js";
+import type { NextStep } from "../../diagnosis/advice.js";
 import type { Outline } from "../../diagnosis/outline.js";
 
 /** The outcome is unknown if the test is inconclusive and the suite does not accept that. */
@@ -29,6 +30,8 @@ export interface Attempt {
   readonly shrunk?: { readonly story: readonly string[]; readonly dir: string | null };
   /** The failures that nodes have logged, in a sentence for each cluster that has any. */
   readonly logged: readonly string[];
+  /** What the user can do if there is no outline. */
+  readonly nextStep?: NextStep | null;
   /** Absent when the run failed. */
   readonly outline?: Outline;
   readonly tookMs: number;
@@ -56,6 +59,7 @@ export function describeFailure(
   because: string,
   name = "kvtest ci",
   command = "npx kvtest ci",
+  nextStep: NextStep | null = "the-run-failed",
 ): TestResult {
   const failure = { outcome: "unknown", because } as const;
   const attempt = {
@@ -67,6 +71,7 @@ export function describeFailure(
     verdict: "unknown",
     details: [],
     logged: [],
+    nextStep,
     tookMs: 0,
   } as const;
   return {
