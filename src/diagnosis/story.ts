@@ -242,11 +242,12 @@ function findStepStarts(
 /** Describes a fault in a few words. `isOver` is set if it ended before any request of its step. */
 function describeState(fault: RecordedFault, nodes: readonly string[], isOver: boolean): string {
   const { kind, done, name } = fault;
-  const { latencyMs, action, damage, to } = fieldsOf(done);
+  const { latencyMs, action, damage, failure, to } = fieldsOf(done);
   const targets = formatList(readTargets(done).toSorted());
   if (kind === "kill") return `${targets} ${isOver ? "killed and restarted" : "killed"}`;
   if (kind === "pause") return `${targets} paused`;
   if (fieldsOf(damage)["kind"] === "lose-unsynced") return `power failure of ${targets}`;
+  if (fieldsOf(failure)["kind"] === "slow") return `slow disks at ${targets}`;
   if (kind === "upgrade") return `${targets} ${to === "previous" ? "downgraded" : "upgraded"}`;
   if (action === kind) {
     return `${targets} gets the action ${kind}${fault.isEffective === false ? " (without success)" : ""}`;

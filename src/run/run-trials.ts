@@ -156,7 +156,8 @@ async function runPickedTrials(run: Run, pickTrial: PickTrial): Promise<void> {
     const outcome = await runTrial(run, trial);
     done.push({ ...trial, limitMs: undefined, actions: outcome.actions });
     run.onTrials?.(done);
-    untested.push(...outcome.untested);
+    // What has kept a trial from its aim is in its report, and another one may still get there.
+    if (trial.aims === undefined) untested.push(...outcome.untested);
 
     const failover = noteFailover(run, trial, outcome);
     const isRead = outcome.hasRecovered && (await readBack(run, trial));

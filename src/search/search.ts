@@ -172,7 +172,11 @@ class Search {
       if (isUnwanted || (isDecided && cluster.isParked)) cluster.stop.abort();
     }
 
-    const lacks = listLacks(shares, this.records).filter((lack) => excuse(lack) === null);
+    // What a pass could do without is still missing while a cluster tries it once more.
+    const jobs = [...this.#clusters].flatMap(({ job }) => (job && isNeeded(job) ? job.share : []));
+    const lacks = listLacks(shares, this.records).filter(
+      (lack) => excuse(lack) === null || jobs.includes(lack.share),
+    );
     onProgress({
       trials: listTrialRecords(this.records).length,
       clusters: this.#clusters.size,
