@@ -8,7 +8,9 @@ import type { NextStep } from "../diagnosis/advice.js";
 import type { Share } from "../plan/shares.js";
 import {
   type ClusterRecord,
+  type Job,
   listClusterRecords,
+  listJobs,
   listTrialRecords,
   type SearchRecord,
   type TrialRecord,
@@ -32,9 +34,9 @@ export type Lack = { readonly share: string; readonly tries: number } & (
     }
   | { readonly kind: "effect"; readonly effect: string }
   | {
-      /** The cluster has ended without a verdict after this trial, which has not passed since. */
+      /** The cluster has ended without a verdict after this job, which has not passed since. */
       readonly kind: "verdict";
-      readonly trial: TrialRecord;
+      readonly job: Job;
       readonly cluster: ClusterRecord;
     }
 );
@@ -54,15 +56,15 @@ export function listLacks(
 
   const ofVerdicts = undecided.flatMap((cluster): Lack | [] => {
     // A drawn test may be unable to decide anything, which says nothing against the database.
-    if (cluster.whole && !cluster.summary?.hasStalled) return [];
-    const trial = trials.findLast((one) => one.cluster === cluster.cluster);
-    if (trial === undefined) return [];
+    if (cluster.whole && cluster.summary?.hasStalled === false) return [];
+    const job = cluster.whole ?? trials.findLast((one) => one.cluster === cluster.cluster);
+    if (job === undefined) return [];
 
-    const isRepetition = ({ share, number, isRepeated }: TrialRecord): boolean =>
-      isRepeated === true && share === trial.share && number === trial.number;
+    const isRepetition = ({ share, number, isRepeated }: Job): boolean =>
+      isRepeated === true && share === job.share && number === job.number;
     if (counted.some((one) => isRepetition(one) && one.isWhole)) return [];
-    const tries = trials.filter(isRepetition).length;
-    return { kind: "verdict", share: trial.share, tries, trial, cluster };
+    const tries = listJobs(records).filter(isRepetition).length;
+    return { kind: "verdict", share: job.share, tries, job, cluster };
   });
 
   const ofShares = shares.flatMap(({ name: share, subject, effects }): readonly Lack[] => {

@@ -3,7 +3,13 @@
 import { minBy, sumBy } from "es-toolkit";
 import { SLOW_DISK } from "../core/trial.js";
 import { excuse, type Lack, listLacks, type SearchShare } from "./evidence.js";
-import { type Job, listClusterRecords, listTrialRecords, type SearchRecord } from "./records.js";
+import {
+  type Job,
+  listClusterRecords,
+  listJobs,
+  listTrialRecords,
+  type SearchRecord,
+} from "./records.js";
 
 export interface SearchState {
   readonly shares: readonly SearchShare[];
@@ -46,8 +52,7 @@ export function chooseJob(state: SearchState): Job | null {
 
   const trials = listTrialRecords(records);
   // A job whose cluster was killed has left no record, so its number is given out again.
-  const wholes = listClusterRecords(records).flatMap(({ whole }) => whole ?? []);
-  const jobs = [...trials, ...wholes, ...running.map(({ job }) => job)];
+  const jobs = [...listJobs(records), ...running.map(({ job }) => job)];
   const number = (share: string): number => {
     const taken = new Set(jobs.filter((job) => job.share === share).map((job) => job.number));
     let free = 0;
@@ -80,7 +85,7 @@ export function chooseJob(state: SearchState): Job | null {
     subject === null || shares.some((one) => one.name === share && one.subject === subject);
   const first = due.find(({ share }) => isOwn(share)) ?? (isFirst ? undefined : due[0]);
   if (first?.kind === "verdict") {
-    const { share, number: same, isAimed, effect } = first.trial;
+    const { share, number: same, isAimed, effect } = first.job;
     return { share, number: same, isAimed, effect, isRepeated: true };
   }
   if (first !== undefined) {
@@ -125,6 +130,8 @@ function countRoom(records: readonly SearchRecord[]): number {
       ({ status, cluster }) =>
         status === "unknown" && !trials.some((one) => one.cluster === cluster),
     )
+    // Once other clusters have worked, a drawn test has failed for its own settings.
+    .filter(({ whole }) => whole === undefined || trials.length === 0)
     .map(({ isMistake, neighbours }) =>
       isMistake && trials.length === 0 ? 0 : Math.ceil(neighbours / 2),
     );

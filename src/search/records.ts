@@ -85,6 +85,10 @@ export const listTrialRecords = (records: readonly SearchRecord[]): readonly Tri
 export const listClusterRecords = (records: readonly SearchRecord[]): readonly ClusterRecord[] =>
   records.filter((record) => record.kind === "cluster");
 
+/** The jobs that have ended. A whole test may be listed once more for each of its trials. */
+export const listJobs = (records: readonly SearchRecord[]): readonly Job[] =>
+  records.flatMap((record) => (record.kind === "trial" ? record : (record.whole ?? [])));
+
 /** Leaves out the clusters that an earlier process did not finish, with their trials. */
 export function keepSettled(records: readonly SearchRecord[]): readonly SearchRecord[] {
   const settled = listClusterRecords(records).filter(({ wasInterrupted }) => !wasInterrupted);

@@ -295,7 +295,7 @@ test("a situation that the database has prevented is listed as not tested", () =
 
 const DRAWN = { name: "drawn", subject: "drawn", share: 1, effects: [] };
 
-type Ending = "valid" | "invalid" | "undecidable" | "stalled" | "killed";
+type Ending = "valid" | "invalid" | "undecidable" | "stalled" | "no start" | "killed";
 
 /** Runs drawn tests one after the other. Each ends as `endings` says, and later ones are valid. */
 function runCampaign(count: number, endings: readonly Ending[]) {
@@ -307,15 +307,24 @@ function runCampaign(count: number, endings: readonly Ending[]) {
     const ending = endings[cluster] ?? "valid";
     const status = ending === "valid" || ending === "invalid" ? ending : "unknown";
     const trial = { ...TRIAL, ...job, cluster, isAimed: true, isWhole: ending !== "stalled" };
-    const summary = { hasStalled: ending === "stalled" } as RunSummary;
-    const ended = { ...NO_START, cluster, status, neighbours: 0, whole: job, summary } as const;
-    records = keepSettled([...records, trial, trial, ...(ending === "killed" ? [] : [ended])]);
+    const hasStarted = ending !== "no start";
+    const summary = hasStarted ? ({ hasStalled: ending === "stalled" } as RunSummary) : undefined;
+    const ended = { ...NO_START, cluster, status, neighbours: 1, whole: job, summary } as const;
+    const own = [...(hasStarted ? [trial, trial] : []), ...(ending === "killed" ? [] : [ended])];
+    records = keepSettled([...records, ...own]);
   }
   return { clusters: listClusterRecords(records), status: judgeSearch(shares, records).status };
 }
 
-test("a campaign runs each drawn test once whatever it finds, and a stall that recurs is no pass", () => {
-  const ending = fc.constantFrom<Ending>("valid", "invalid", "undecidable", "stalled", "killed");
+test("a campaign runs each drawn test once whatever it finds, and a stall or a failed start that recurs is no pass", () => {
+  const ending = fc.constantFrom<Ending>(
+    "valid",
+    "invalid",
+    "undecidable",
+    "stalled",
+    "no start",
+    "killed",
+  );
   const seen = new Set<string>();
   const check = (count: number, endings: readonly Ending[]): void => {
     const { clusters, status } = runCampaign(count, endings);
@@ -329,7 +338,7 @@ test("a campaign runs each drawn test once whatever it finds, and a stall that r
         (one) => one.status === wanted && (number ?? one.whole!.number) === one.whole!.number,
       );
     const isDoubted = clusters.some(
-      ({ summary, whole }) => summary!.hasStalled && !has("valid", whole!.number),
+      ({ summary, whole }) => summary?.hasStalled !== false && !has("valid", whole!.number),
     );
     const passed = has("valid") && !isDoubted ? "valid" : "unknown";
     expect(status).toBe(has("invalid") ? "invalid" : passed);

@@ -132,7 +132,8 @@ async function runInTurn(runner: Runner, options: RunTestsOptions): Promise<read
       attempts.splice(-1, 1, { ...last, shrunk });
       options.observer.shrunk?.(shrunk);
     }
-    options.append({ kind: "result", result });
+    // An interrupted search has its violation in its records, and can still use the rest of its time.
+    if (!(isSearch && options.signal.aborted)) options.append({ kind: "result", result });
     if (options.failFast && outcome === "fail") break;
   }
   return results;
