@@ -6,6 +6,7 @@
  * defect gets away, widen a list.
  */
 
+import { findKey } from "es-toolkit";
 import { majorityOf } from "../../checker/base/quorum.js";
 import { mayFailOver } from "../../checker/run/run-record.js";
 import type { SituationId } from "../../checker/run/situations.js";
@@ -466,6 +467,9 @@ function addUpgrades(
  * takeover, and the time that it measures becomes the wait of all later walks. In a new cluster,
  * followers may not be able to vote yet, so with `isRepeated` the cluster first gets some time.
  *
+ * No other walk is sure to outlast an unknown failover. So each node is cut off and gets writes,
+ * which are lost if it acknowledges them and is then replaced.
+ *
  * Returns null if the definition says that there is no failover, or no fault takes a node away.
  */
 export function buildTakeovers(input: PlanInput, cast: Cast, isRepeated = false): Trial | null {
@@ -475,15 +479,24 @@ export function buildTakeovers(input: PlanInput, cast: Cast, isRepeated = false)
   // A node that is only cut off still answers a client that follows redirects by itself, and its
   // answers then pass for those of the other nodes. So an unknown failover is measured with pauses.
   const mustSilence = cast.failover === undefined && cast.canPause && faults.includes("partition");
-  const ways = { paused: "pause", killed: "kill", "cut off": "partition" } as const;
-  const way = (["paused", "killed", "cut off"] as const).find(
-    (name) => faults.includes(ways[name]) || (name === "paused" && mustSilence),
-  );
+  const mayPause = faults.includes("pause") || mustSilence;
+  const ways = {
+    "paused and cut off": mayPause && faults.includes("partition"),
+    paused: mayPause,
+    killed: faults.includes("kill"),
+    "cut off": faults.includes("partition"),
+  };
+  const way = findKey(ways, Boolean);
   if (way === undefined || nodes.length < 2 || !hasFailover) return null;
 
   const steps = nodes.map((node): Step => {
     const sides = { away: [node], present: nodes.filter((other) => other !== node) };
-    const counts = { latency: 0, absentWrites: 0, messages: 0, reads: 0 };
+    const counts = {
+      latency: 0,
+      absentWrites: way.endsWith("cut off") ? 8 : 0,
+      messages: 0,
+      reads: 0,
+    };
     return { ...sides, ...counts, way, restarts: [], until: "takeover" };
   });
   const rest = isRepeated ? [{ ...steps[0]!, way: "up", until: "timers" } as const] : [];

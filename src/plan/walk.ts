@@ -149,6 +149,8 @@ const SILENCE = 0.1;
 const START = 0.2;
 /** For so long a step waits for the answers to its last reads. They may still come later. */
 const ANSWERS = 0.15;
+/** Within this time a node acknowledges a write for which it asks no other. */
+const LOCAL_WRITE = 0.03;
 /** Within this time a request has reached its node. */
 const ARRIVAL = 0.01;
 
@@ -349,6 +351,19 @@ function listActions(steps: readonly Step[], input: PlanInput, cast: Cast): read
 
     // The first election may end in a tie, so there is time for a second.
     const limitMs = way.isPartial || !mayFailOver(failover) ? holdMs : 2 * holdMs;
+    const writeAtAbsent = {
+      kind: "send",
+      request: "write",
+      to: away,
+      count: step.absentWrites,
+    } as const;
+    // A node that is paused for a whole takeover gets its writes while it can still answer them.
+    const writesFirst = step.until === "takeover" && step.way === "paused and cut off";
+    if (writesFirst) {
+      changeTo(faults.filter(({ f }) => f !== "pause"));
+      actions.push({ ...writeAtAbsent, limitMs: toMs(LOCAL_WRITE) });
+    }
+
     if (step.isBusy) {
       // A write that was acknowledged too early is lost only if the fault comes at once. So the
       // cluster must serve when the restart comes, and again when the outage does.
@@ -367,9 +382,7 @@ function listActions(steps: readonly Step[], input: PlanInput, cast: Cast): read
       changeTo(faults);
     }
 
-    if (step.absentWrites > 0) {
-      actions.push({ kind: "send", request: "write", to: away, count: step.absentWrites });
-    }
+    if (step.absentWrites > 0 && !writesFirst) actions.push(writeAtAbsent);
     actions.push(...end.actions(step, { holdMs, limitMs, takeoverMs, writesUntilSnapshot }));
     if (step.isBusy) actions.push(NO_LOAD);
 

@@ -269,7 +269,7 @@ function noteFailover(run: Run, trial: Trial, outcome: TrialOutcome): Failover |
   // Other clusters can rely only on a whole measurement, and not on the guess of a leader.
   const isConfirmed = trial.hasRoles
     ? owners.length > 0 || (outages.length > 0 && !baseline.canProbeKeys)
-    : outages.length === run.test.nodes.length;
+    : new Set(outages.flatMap(({ nodes }) => nodes)).size === run.test.nodes.length;
   const isWhole = isConfirmed && !run.signal.aborted && !run.tracker.hasFailed;
   if (!trial.measuresFailover || !(stuck || isWhole)) return undefined;
 

@@ -50,6 +50,24 @@ test("two clusters share the mixes, measure nothing before them, and leave one f
   expect((await kvtest(["report", "--list"], dir)).stdout).toMatch(/^valid +\w+-suite .*$/);
 });
 
+test("a primary that acknowledges alone is caught, although no other walk outlasts its takeover", async () => {
+  const dir = project(`
+database:
+  name: takeover
+  edgeCases: []
+  start:
+    command: node
+    args: [store.mjs, "{name}", "{port}", "{peers}"]
+    env: { TAKEOVER_MS: "8000" }
+  http: { read: { path: "/kv/{key}" }, write: { path: "/kv/{key}", body: "{value}" } }
+  promises: { registers: linearizable }
+run: { nodes: 3, nemesis: [partition, pause], trials: [takeovers] }`);
+  copyFileSync(join(repoRoot, "test/search/split-brain-store.mjs"), join(dir, "store.mjs"));
+
+  const { exitCode, attempt } = await runSuite(dir, "--for", "0", "--fail-fast");
+  expect(exitCode, attempt.because).toBe(1);
+});
+
 const STALE =
   "nodes: 3, read-from: any, write-quorum: 0, replication-delay: 300..400, nemesis: partition";
 const createStale = (trials: string): string =>
