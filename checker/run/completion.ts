@@ -18,6 +18,7 @@ import {
   type Remark,
   type RunRecord,
   readRunRecord,
+  readSpared,
 } from "./run-record.js";
 import { describeFailure, listServiceKinds, listSilentNodes } from "./services.js";
 import type { Reached } from "./situation-count.js";
@@ -383,6 +384,7 @@ function describeCoverage(history: History, record: RunRecord): Coverage {
 
   // A trial that had no effect once is not reported if it was effective another time.
   const remarks = [
+    ...history.faults.flatMap(({ value }) => readSpared(value)),
     ...ineffective.filter(({ what }) => !tested.includes(what)),
     ...(record.untested ?? []),
   ];

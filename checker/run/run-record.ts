@@ -261,6 +261,10 @@ const remark = z.object({
 });
 const remarks = listOf(remark);
 
+/** What a fault could not reach, according to the value of its end event. */
+export const readSpared = (value: Json): readonly Remark[] =>
+  remarks.safeParse(fieldsOf(value)["untested"]).data ?? [];
+
 /** Which data an external database gets, and what the run leaves out. */
 export type DataCoverage = Parsed<typeof dataCoverage>;
 const dataCoverage = z.object({

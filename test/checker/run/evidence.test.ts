@@ -157,6 +157,14 @@ test("a pass names its trials, what was read back, and what was not tested", () 
   );
 });
 
+test("a pass names what a fault could not reach", () => {
+  const untested = [{ what: "power failures for index (mmap)", why: "it is not known" }];
+  const heal = [{ ...COMPLETE.heal[0], value: { effective: true, untested } }];
+  expect(expectStatus("valid", judge({ heal }))).toContain(
+    "Not tested: power failures for index (mmap) (it is not known).",
+  );
+});
+
 test("a pass names the nodes that served, and what they served", () => {
   expect(expectStatus("valid", judge({}))).toMatchInlineSnapshot(
     `"all 6 operations on 1 key are linearizable. Served by: n1 (reads and writes); n2 (reads). Read back: the last write to each of 1 key, of 1 acknowledged write in all."`,
