@@ -117,7 +117,7 @@ export interface Target {
   diskHits?(kind: DiskFailure["kind"]): Promise<number>;
   /** Kinds that `damage` supports. Default: all. */
   readonly damages?: readonly Damage["kind"][];
-  /** Lets a later power failure lose more of what is not synced from now on. Resolves with how to end that. */
+  /** Lets later power failures lose what is not synced from now on. Resolves with how to end that. */
   watchSyncs?(): Promise<() => Promise<void>>;
   /** Damages files of the node. The node must be down. */
   damage?(damage: Damage): Promise<DamageResult>;
@@ -145,6 +145,12 @@ export interface ClockSetting {
 export interface DamageResult {
   /** The file, position and bytes that were damaged, or null if there was nothing to damage. */
   readonly description: string | null;
+  /** Whether a power failure has found no change that it could have lost, synced or not. */
+  readonly isIdle?: boolean;
+  /** Whether a power failure was only a kill, because the syncs of the node were not followed. */
+  readonly isUnfollowed?: boolean;
+  /** What a power failure has spared, although it may not have been synced. */
+  readonly untested?: FaultEvidence["untested"];
   /** Restores the original files. The node must be down. Idempotent. */
   readonly restore: () => Promise<void>;
 }
@@ -268,6 +274,8 @@ export interface FaultEvidence {
   readonly stuck?: boolean;
   /** Whether it is unknown what the fault has left behind. Later violations then do not count. */
   readonly mayRemain?: boolean;
+  /** What the fault could not reach, and why. A pass lists it as not tested. */
+  readonly untested?: readonly { readonly what: string; readonly why: string }[];
 }
 
 /** What an injection did, or why it did nothing. */

@@ -150,13 +150,10 @@ function drawNodeToDamage({ nodes, seed, pick }: DrawContext): readonly NodeName
  */
 const NOT_CHANGED = "kvtest could not restore its disk";
 
-interface ChangedNode {
+interface ChangedNode extends DamageResult {
   readonly target: Target;
-  /** What was done to the files of the node, or null if there was nothing to change. */
-  readonly description: string | null;
   /** Why the node did not start with the changed files; null if it did. */
   startError: string | null;
-  readonly restore: () => Promise<void>;
 }
 
 interface FileChange {
@@ -195,19 +192,16 @@ async function changeFiles(
     await state.acquire(reference, "killed");
 
     target.allowExit?.(NOT_CHANGED, Infinity);
-    const { description, restore } = await context.withTimeout(
-      `${method} of ${target.name}`,
-      change(target),
-    );
+    const result = await context.withTimeout(`${method} of ${target.name}`, change(target));
     target.allowExit?.(NOT_CHANGED, 0);
 
     // A database must survive a power failure. It may refuse to work without data that it had
     // synced.
-    if (description !== null && record.damage?.kind !== "lose-unsynced") {
+    if (result.description !== null && record.damage?.kind !== "lose-unsynced") {
       target.allowExit?.(`its files were ${method === "wipe" ? "deleted" : "damaged"}`, Infinity);
     }
 
-    const node: ChangedNode = { target, description, startError: null, restore };
+    const node: ChangedNode = { ...result, target, startError: null };
     changed.push(node);
     await state.release(reference).catch((error: unknown) => {
       node.startError = errorMessage(error);
@@ -219,6 +213,7 @@ async function changeFiles(
     return unsupported(`nothing to ${method}`);
   }
 
+  const untested = changed.flatMap((node) => node.untested ?? []);
   return {
     kind: "done",
     value,
@@ -231,7 +226,12 @@ async function changeFiles(
       await release();
     },
     evidence: async () => ({
-      effective: changed.every(({ description }) => description !== null),
+      // A node that keeps everything can make up for the loss of the others. But a node may have
+      // had no reason to write, so it is enough that one of them had something to lose.
+      effective:
+        changed.every(({ description, isUnfollowed }) => description !== null && !isUnfollowed) &&
+        changed.some(({ isIdle }) => !isIdle),
+      ...(untested.length > 0 && { untested }),
       evidence: changed
         .map(({ target, description, startError }) => {
           const result = `${target.name}: ${description ?? "nothing to change"}`;

@@ -109,7 +109,7 @@ export async function openDataDisk(path: string): Promise<DataDisk> {
 }
 
 /** Name, size and time of the last change of each file. */
-export const describeFiles = (folder: string): readonly string[] =>
+const describeFiles = (folder: string): readonly string[] =>
   listOwnFiles(folder).map((file) => {
     const { size, mtimeMs } = statSync(file);
     return `${file} ${size} ${mtimeMs}`;

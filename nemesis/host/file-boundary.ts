@@ -301,6 +301,13 @@ export function locateInRoot(folder: string, path: string): string {
   return join(folder, "root", isWithin(path, files) ? relative(files, path) : path);
 }
 
+/** The reverse of `locateInRoot`. It also takes a path as the program itself sees it. */
+export function locateFromRoot(folder: string, path: string): string {
+  const root = join(folder, "root");
+  const inside = isWithin(path, root) ? join("/", relative(root, path)) : path;
+  return isWithin(inside, folder) ? inside : join(folder, "files", inside);
+}
+
 /** An image need not have `env`, so this machine's `env` is mounted into the image at this path. */
 const OWN_PROGRAMS = "/.kvtest-env";
 let envFiles: readonly string[] | undefined;

@@ -1,131 +1,184 @@
 /**
- * The other half of a power failure without root. A file system writes some data without being asked,
- * such as a file that replaces another. So the blocks on the disk do not reveal every missing sync.
+ * A power failure without root. The files of a program are copied, and from then on strace shows its
+ * writes and syncs. Once the program is killed, each file goes back to what it had at its last sync.
  *
- * This copies the files of a program, and has strace watch it from then on. If it asks for no sync of
- * any kind until it is killed, the copy is a state that a power failure may leave. At the first sync,
- * and at any doubt, the copy is given up.
+ * What a file has when the watch begins counts as synced. So do the names of files: a missing sync of
+ * a folder is not found.
  */
 
 import * as fs from "node:fs";
-import { dirname, join } from "node:path";
-import { setTimeout as sleep } from "node:timers/promises";
-import type { ProcessId } from "../system.js";
+import { basename, join } from "node:path";
+import { setImmediate as nextTurn, setTimeout as sleep } from "node:timers/promises";
+import { formatCount } from "../../checker/base/text.js";
+import type { DamageResult, ProcessId } from "../system.js";
+import { REAL_TIME } from "../time.js";
 import { poll } from "../timeout.js";
-import { describeFiles } from "./data-disk.js";
 import { DETACH_MAX_MS, isUntraced, listThreads, STRACE } from "./faulty-disk.js";
-import { attempt, createFolder } from "./file-boundary.js";
-import { listOwnFiles } from "./files.js";
+import { attempt } from "./file-boundary.js";
+import {
+  type DroppedWrites,
+  FOLLOWED_CALLS,
+  FollowedFolder,
+  listProgramFiles,
+  type ProgramFiles,
+  SYNCS,
+} from "./followed-folder.js";
+import { readProcesses } from "./processes.js";
 import { runSystemTool, startDetached } from "./run-program.js";
-import { syncFiles } from "./unwritten-data.js";
+import { CallReader, readPath, TRACE_FORMAT, type TracedCall } from "./traced-calls.js";
 
 export interface SyncWatch {
-  /** Puts the copy back if nothing was synced, and resolves with whether it did. The program must be dead. */
-  rollBack(): Promise<boolean>;
+  /** Drops what was not synced. The program must be dead. */
+  cutPower(): Promise<PowerCut>;
   /** Ends strace and removes the copy. Idempotent. */
   close(): Promise<void>;
 }
 
-/** The calls that sync, or may. */
-const SYNCS =
-  "fsync fdatasync sync syncfs sync_file_range sync_file_range2 msync pwritev2 io_submit io_uring_setup io_uring_enter".split(
-    " ",
-  );
-const OPENS = ["open", "openat", "openat2"];
-const SYNC_SEEN = new RegExp(`\\b(${SYNCS.join("|")})\\(|\\bO_(D?SYNC|DIRECT)\\b`);
+export type PowerCut = Omit<DamageResult, "restore">;
 
-/** The longest wait for strace to attach, and to end after the program. */
+/** The result of a power failure that was only a kill. */
+export const keepAll = (why: string): PowerCut => ({
+  description: `power failure: nothing could be lost, because ${why}`,
+  isUnfollowed: true,
+  untested: [{ what: "some power failures", why }],
+});
+
+/** strace does not see what these calls ask for, but the kernel starts a thread for a sync. */
+const RING_CALLS = ["io_uring_setup", "io_uring_enter"];
+/** The flag of such a thread in /proc/PID/stat. */
+const PF_IO_WORKER = 0x10;
+const USES_RING = "kvtest cannot follow syncs through io_uring";
+
+/** The longest wait for strace to attach, for a moment between two writes, and for the end of strace. */
 const STRACE_WAIT_MS = 2000;
 
-/** Begins to watch the program whose files are below `folder`. Resolves with null if that is impossible. */
+/** Begins to watch the program whose files are below `folder`, which is a path without links. */
 export async function watchSyncs(
   folder: string,
   listProcesses: () => Promise<readonly ProcessId[]>,
-): Promise<SyncWatch | null> {
-  const calls = [...SYNCS, ...OPENS].map((name) => `?${name}`).join();
-  const pids = (await listProcesses()).flatMap(({ pid }) => ["-p", String(pid)]);
+): Promise<SyncWatch> {
+  let processes = await listProcesses();
+  const calls = [...FOLLOWED_CALLS, ...RING_CALLS].map((name) => `?${name}`).join();
+  const pids = processes.flatMap(({ pid }) => ["-p", String(pid)]);
   const strace = startDetached(
     "setpriv",
-    [...STRACE, "-f", "-e", "signal=none", "-e", `trace=${calls}`, ...pids],
-    {
-      stdio: ["ignore", "ignore", "pipe"],
-      forceKillAfterDelay: DETACH_MAX_MS,
-    },
+    [...STRACE, ...TRACE_FORMAT, "-e", "signal=none", "-e", `trace=${calls}`, ...pids],
+    { stdio: ["ignore", "ignore", "pipe"], forceKillAfterDelay: DETACH_MAX_MS },
   );
 
-  let mayHaveSynced = false;
-  const giveUp = (): void => {
-    mayHaveSynced = true;
+  // Why nothing may be dropped, or null as long as all syncs were seen.
+  let obstacle: string | null = null;
+  const giveUp = (why: string): void => {
+    obstacle ??= why;
     if (strace.pid !== undefined) strace.kill();
   };
-  let lastLine = "";
+
+  // The calls wait in the queue until the copy is made.
+  const reader = new CallReader();
+  const queue: TracedCall[] = [];
+  let followed: FollowedFolder | null = null;
   strace.stderr.on("data", (chunk: Buffer) => {
-    const printed = lastLine + chunk.toString();
-    lastLine = printed.slice(printed.lastIndexOf("\n") + 1);
-    if (SYNC_SEEN.test(printed) || printed.includes("strace: attach:")) giveUp();
+    for (const call of reader.read(chunk.toString("latin1"))) {
+      if (RING_CALLS.includes(call.name) && hasRingThread(call.thread || processes[0]!.pid)) {
+        giveUp(USES_RING);
+      }
+      if (followed === null) queue.push(call);
+      else followed.follow(call);
+    }
   });
 
-  const copy = `${folder}.before`;
-  const close = async (): Promise<void> => {
-    giveUp();
-    await strace;
-    attempt(() => fs.rmSync(copy, { recursive: true }), undefined);
+  // The trace must go on exactly where the list ends. While strace is stopped, no new call begins.
+  const listAtRest = async (): Promise<ProgramFiles | null> => {
+    processes = await listProcesses();
+    if (strace.pid === undefined || listThreads(processes).some(isUntraced)) return null;
+
+    strace.kill("SIGSTOP");
+    try {
+      const stopped = await poll(STRACE_WAIT_MS, () => findStopped(strace.pid!), REAL_TIME, 1);
+      if (stopped === null) return null;
+
+      // Between two turns, the event loop reads all that strace has printed.
+      await nextTurn();
+      await nextTurn();
+      if (reader.listUnfinished().some((call) => mayChangeFile(call, folder))) return null;
+
+      queue.length = 0;
+      reader.hasComplained = false;
+      return attempt(() => listProgramFiles(folder, processes), null);
+    } finally {
+      strace.kill("SIGCONT");
+    }
   };
 
-  const isSettled = async () =>
-    mayHaveSynced || !listThreads(await listProcesses()).some(isUntraced) || null;
-  const isAttached = (await poll(STRACE_WAIT_MS, isSettled)) !== null;
-  const isWatched = isAttached && !mayHaveSynced && !(await listProcesses()).some(hasSyncingFile);
-  if (!isWatched || !(await copyAtRest(folder, copy).catch(() => false))) {
-    await close();
-    return null;
+  const copies = `${folder}.followed`;
+  const start = processes.length === 0 ? null : await poll(STRACE_WAIT_MS, listAtRest);
+  if (start === null) {
+    const usesRing = processes.some(({ pid }) => hasRingThread(pid));
+    giveUp(usesRing ? USES_RING : "kvtest could not begin to follow the syncs");
+  } else {
+    // This fails if the program removes a file meanwhile. A file without a full copy is not followed.
+    await copyFolder(folder, copies).catch(() => undefined);
+    followed = new FollowedFolder(folder, copies, start);
+    for (const call of queue.splice(0)) followed.follow(call);
   }
 
   return {
-    close,
-    async rollBack() {
+    async cutPower() {
       // Only a strace that has outlived the program has seen all of its calls.
       const end = await Promise.race([strace, sleep(STRACE_WAIT_MS, null, { ref: false })]);
-      if (mayHaveSynced || end?.exitCode !== 0) return false;
+      if (end?.exitCode !== 0 || reader.hasComplained) giveUp("strace has missed calls");
+      if (obstacle !== null) return keepAll(obstacle);
 
-      mayHaveSynced = true;
-      await restoreFiles(folder, copy);
-      return true;
+      giveUp("the node has not run since its last power failure");
+      for (const call of reader.listUnfinished()) followed!.follow(call);
+      return describeLoss(await followed!.dropUnsynced());
+    },
+    async close() {
+      giveUp("kvtest had stopped following the syncs");
+      await strace;
+      await fs.promises.rm(copies, { recursive: true, force: true });
     },
   };
 }
 
-/** Whether the process has a file open whose writes need no sync, or a queue of io_uring that needs no call. */
-function hasSyncingFile({ pid }: ProcessId): boolean {
-  const folder = `/proc/${pid}/fdinfo`;
-  const isSyncing = (descriptor: string): boolean => {
-    const info = attempt(() => fs.readFileSync(join(folder, descriptor), "utf8"), "");
-    const flags = Number.parseInt(/^flags:\s+(\d+)/m.exec(info)?.[1] ?? "0", 8);
-    return (
-      (flags & (fs.constants.O_DSYNC | fs.constants.O_DIRECT)) !== 0 ||
-      /^SqThread:\s+\d/m.test(info)
-    );
+const findStopped = async (pid: number) =>
+  (await readProcesses([pid])).find(({ state }) => state === "T") ?? null;
+
+/** A sync changes nothing, and neither does a call on a descriptor of something else. */
+function mayChangeFile({ name, args: [first = ""] }: TracedCall, folder: string): boolean {
+  const isElsewhere = /^\d+</.test(first) && !readPath(first)?.startsWith(folder);
+  return !SYNCS.includes(name) && !isElsewhere;
+}
+
+async function copyFolder(folder: string, copies: string): Promise<void> {
+  fs.rmSync(copies, { recursive: true, force: true });
+  fs.mkdirSync(copies, { mode: 0o700 });
+  const options = ["--recursive", "--no-preserve=mode", "--sparse=always"];
+  await runSystemTool("cp", [...options, folder, join(copies, "start")]);
+}
+
+/** Whether the kernel runs a thread for io_uring in the process of this thread. */
+function hasRingThread(thread: string | number): boolean {
+  const isRingThread = (id: string): boolean => {
+    const stat = attempt(() => fs.readFileSync(`/proc/${id}/stat`, "latin1"), "");
+    const flags = Number(stat.slice(stat.lastIndexOf(")")).split(" ")[7]);
+    return (flags & PF_IO_WORKER) !== 0;
   };
-  return attempt(() => fs.readdirSync(folder).some(isSyncing), true);
+  return attempt(() => fs.readdirSync(`/proc/${thread}/task`), []).some(isRingThread);
 }
 
-/** Resolves with false if the files have changed meanwhile, so that the copy is of no single moment. */
-async function copyAtRest(folder: string, copy: string): Promise<boolean> {
-  fs.rmSync(copy, { recursive: true, force: true });
-  const before = describeFiles(folder).join("\n");
-  await runSystemTool("cp", ["--archive", "--sparse=always", folder, copy]);
-  return describeFiles(folder).join("\n") === before;
-}
-
-/** Folders stay, because the node has mounts on them. */
-async function restoreFiles(folder: string, copy: string): Promise<void> {
-  for (const file of listOwnFiles(folder)) fs.rmSync(file);
-  for (const file of listOwnFiles(copy)) {
-    const path = file.slice(copy.length);
-    createFolder(folder, dirname(path));
-    fs.renameSync(file, join(folder, path));
-  }
-
-  // The copy has data that was synced, which the next power failure must find on the disk.
-  await syncFiles(folder);
+function describeLoss({ changed, lost, unknown }: DroppedWrites): PowerCut {
+  const loss =
+    changed.length === 0
+      ? "nothing could be lost, because kvtest saw no write to a file"
+      : `${lost.length} of ${formatCount(changed.length, "changed file")} lost what was not synced`;
+  const kept = unknown.map(({ file, why }) => `, ${file} was kept (${why})`);
+  return {
+    description: `power failure: ${loss}${kept.join("")}`,
+    isIdle: changed.length === 0,
+    untested: unknown.map(({ file, why }) => ({
+      what: `power failures for ${basename(file)} (${why})`,
+      why: "kvtest cannot tell what was synced",
+    })),
+  };
 }

@@ -9,8 +9,12 @@ import { explainNoDataDisk } from "../../nemesis/host/data-disk.js";
 import { removeFaketimeFiles } from "../../nemesis/host/faketime.js";
 import { keepMounts, locateInRoot } from "../../nemesis/host/file-boundary.js";
 import { FILE_DAMAGES, listOwnFiles } from "../../nemesis/host/files.js";
-import { type SyncWatch, watchSyncs } from "../../nemesis/host/sync-watch.js";
-import { dropUnwrittenData, syncFiles } from "../../nemesis/host/unwritten-data.js";
+import {
+  keepAll,
+  type PowerCut,
+  type SyncWatch,
+  watchSyncs,
+} from "../../nemesis/host/sync-watch.js";
 import {
   createFakeClock,
   createFaultyDisk,
@@ -64,23 +68,46 @@ export async function openExternalHardware(
     await Promise.all(mounts.splice(0).map(async (kept) => (await kept)?.close()));
   };
 
-  let watch: SyncWatch | null = null;
-  const endWatch = async (): Promise<void> => watch?.close();
-  const cutPower = async (): Promise<string> => {
-    if (dataDisk !== null) return dataDisk.cutPower(release);
-    if (await watch?.rollBack()) {
-      return "power failure: it had synced nothing in this trial, so all its changes were lost";
-    }
-    return dropUnwrittenData(dataDir);
+  // Without a disk of its own, strace follows the syncs of the node while a trial asks for that. A
+  // process can have only one tracer, so a disk fault interrupts it.
+  let isWatchWanted = false;
+  let hasDiskFault = false;
+  let watch = Promise.resolve<SyncWatch | null>(null);
+  const replaceWatch = async (isWanted: boolean): Promise<void> => {
+    watch = watch.then(async (earlier) => {
+      await earlier?.close();
+      return isWanted ? watchSyncs(dataDir, options.processes) : null;
+    });
+    await watch;
+  };
+  const renewWatch = () => replaceWatch(isWatchWanted && !hasDiskFault);
+
+  const cutPower = async (): Promise<PowerCut> => {
+    if (dataDisk !== null) return { description: await dataDisk.cutPower(release) };
+    return (
+      (await watch)?.cutPower() ??
+      keepAll("without root, other faults keep kvtest from following the syncs")
+    );
   };
 
   return {
     faults: {
       ...clock?.faults,
       ...disk,
+      async setDisk(failure) {
+        hasDiskFault = true;
+        await renewWatch();
+        await disk.setDisk(failure);
+        hasDiskFault = failure !== null;
+        await renewWatch();
+      },
       async watchSyncs() {
-        if (dataDisk === null) watch = await watchSyncs(dataDir, options.processes);
-        return endWatch;
+        isWatchWanted = dataDisk === null;
+        await renewWatch();
+        return () => {
+          isWatchWanted = false;
+          return renewWatch();
+        };
       },
       ...createFileFaults(
         options,
@@ -89,23 +116,24 @@ export async function openExternalHardware(
       ),
     },
     wrapLaunch: (launch) => {
-      // Nobody watches the new process.
-      void endWatch();
+      // The new process is watched once it is ready.
+      void replaceWatch(false);
       return clock === null ? launch : addLibrary(launch, clock.env, hardwarePath(options, ""));
     },
     processReady: async () => {
       const [first] = await options.processes();
       if (first !== undefined) mounts.push(keepMounts(first.pid));
       await mounts.at(-1);
+      await renewWatch();
     },
     processEnded: (pid) => clock?.processEnded(pid),
     formed: async () => {
       formedMs = Date.now();
       // An installation is long on the disk when the power fails.
-      if (faultKinds.has("damage")) await (dataDisk?.sync() ?? syncFiles(dataDir));
+      await dataDisk?.sync();
     },
     close: async () => {
-      await endWatch();
+      await replaceWatch(false);
       await disk.setDisk(null);
       await release();
       await dataDisk?.close();
@@ -136,7 +164,7 @@ function createClock(options: ExternalHardwareOptions, address: Address): FakeCl
 /** Faults in the files of a stopped node. */
 function createFileFaults(
   options: ExternalHardwareOptions,
-  cutPower: (() => Promise<string>) | null,
+  cutPower: (() => Promise<PowerCut>) | null,
   formedMs: () => number | undefined,
 ): HardwareFaults {
   const { spec, dir, seed, journal } = options;
@@ -145,7 +173,7 @@ function createFileFaults(
     damages: cutPower === null ? FILE_DAMAGES : [...FILE_DAMAGES, "lose-unsynced"],
     damage: async (damage) => {
       if (damage.kind === "lose-unsynced" && cutPower !== null) {
-        return { description: await cutPower(), restore: () => Promise.resolve() };
+        return { ...(await cutPower()), restore: () => Promise.resolve() };
       }
 
       damages += 1;

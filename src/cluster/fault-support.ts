@@ -8,7 +8,6 @@ import { explainNoDataDisk } from "../../nemesis/host/data-disk.js";
 import { findFaketime } from "../../nemesis/host/faketime.js";
 import { explainNoDiskFaults } from "../../nemesis/host/faulty-disk.js";
 import { FILE_DAMAGES } from "../../nemesis/host/files.js";
-import { explainNoExtents } from "../../nemesis/host/unwritten-data.js";
 import type { FaultKind, FaultSupport } from "../../nemesis/index.js";
 import { explainMissingKind } from "../../nemesis/inject/capabilities.js";
 import { NETEM_DISTRIBUTIONS } from "../../nemesis/network/traffic-control.js";
@@ -116,7 +115,7 @@ export function describeAttachedSupport(
 
 /** Why nodes on this machine cannot lose what they have not synced, or null if they can. */
 export const explainNoPowerFailure = (): string | null =>
-  explainNoDataDisk() === null ? null : (explainNoExtents() ?? explainNoDiskFaults());
+  explainNoDataDisk() === null ? null : explainNoDiskFaults();
 
 /** The hardware faults that the database declares and this machine supports. */
 function describeHardware({ network, hardware, hasOwnFiles }: ProcessSupportOptions): PartSupport {

@@ -8,7 +8,7 @@ import { checkHistory } from "../../checker/index.js";
 import type { Fault } from "../../nemesis/fault.js";
 import { createInjector } from "../../nemesis/inject/injector.js";
 import { runSchedule } from "../../nemesis/run-schedule.js";
-import type { System, Target } from "../../nemesis/system.js";
+import type { DamageResult, System, Target } from "../../nemesis/system.js";
 import { createNoOpSystem, FAULTS, nodes } from "./no-op-system.js";
 import { VirtualTime } from "./virtual-time.js";
 
@@ -77,6 +77,21 @@ test.each(ON_BOTH)(
     expect(await findEffect(createSystem(["n2"]), fault)).toBe(false);
   },
 );
+
+test.each<[string, boolean, Partial<DamageResult>, Partial<DamageResult>]>([
+  ["both nodes have written", true, {}, {}],
+  ["one node has written nothing", true, {}, { isIdle: true }],
+  ["no node has written", false, { isIdle: true }, { isIdle: true }],
+  ["the syncs of one node were not followed", false, {}, { isUnfollowed: true }],
+])("if %s, the effect of a power failure is %s", async (_, expected, ...results) => {
+  const system = createSystem(nodes);
+  const targets = system.targets.map((target, i) => ({
+    ...target,
+    damage: async () => ({ description: "cut", restore: async () => undefined, ...results[i] }),
+  }));
+  const fault: Fault = { f: "damage", who: nodes, damage: { kind: "lose-unsynced" } };
+  expect(await findEffect({ ...system, targets }, fault)).toBe(expected);
+});
 
 test.each([
   ["kill", "state"],

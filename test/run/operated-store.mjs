@@ -9,6 +9,7 @@ import { text } from "node:stream/consumers";
 const [host, port, directory, name, primary] = process.argv.slice(2);
 const { BUG, VERSION } = process.env;
 const file = `${directory}/log`;
+const syncsAtOnce = BUG !== "never-syncs" && BUG !== "syncs-on-a-timer";
 const values = new Map();
 
 const format = ([key, value]) =>
@@ -29,6 +30,11 @@ for (const line of fs
 }
 rewrite([...values]);
 
+if (BUG === "syncs-on-a-timer") {
+  const log = fs.openSync(file);
+  setInterval(() => fs.fdatasyncSync(log), 200);
+}
+
 async function handle(method, path, body) {
   if (name !== "n1") {
     const request = { method, body: body || undefined, signal: AbortSignal.timeout(1000) };
@@ -40,7 +46,7 @@ async function handle(method, path, body) {
   if (method === "PUT") {
     values.set(path, body);
     if (BUG === "only-renames") rewrite([...values]);
-    else fs.appendFileSync(file, format([path, body]), { flush: BUG !== "never-syncs" });
+    else fs.appendFileSync(file, format([path, body]), { flush: syncsAtOnce });
   } else if (path === "/compact") {
     rewrite(BUG === "compacts-to-nothing" ? [] : [...values]);
   } else {

@@ -31,6 +31,7 @@ test.each([
   ["compact", "compacts-to-nothing", ACTIONS],
   ["rolling upgrade", "ignores-old-format", PREVIOUS],
   ["power failure of all nodes", "never-syncs", { survives: ["power-failure"] }],
+  ["power failure of all nodes", "syncs-on-a-timer", { survives: ["power-failure"] }],
   ["power failure of all nodes", "only-renames", { survives: ["power-failure"] }],
 ])(
   "the trial %s fails a store that %s, and passes its correct twin",
@@ -38,7 +39,7 @@ test.each([
     const correct = await runGate(fields, { trials });
     expect(correct.exitCode, correct.stdout + correct.stderr).toBe(0);
 
-    // The end of another test's sandbox syncs the whole file system.
+    // A timer may sync just before the power fails.
     const broken = await repeatUntil(isInvalid, async () => runGate(fields, { trials }, bug), 1);
     expect(broken.exitCode).toBe(1);
   },

@@ -110,7 +110,7 @@ export async function checkEnvironment(db: string | null): Promise<readonly Envi
     ],
     ["libfaketime", "useful", () => faketime(install("libfaketime"))],
     ["disk faults", "useful", () => diskFaults(install("strace"))],
-    ["power failures", "useful", () => powerFailures(install("e2fsprogs"))],
+    ["power failures", "useful", () => powerFailures(install("strace"))],
     ["container images", "useful", () => containerImages(install("podman"))],
     ["downloads in builds", "useful", () => buildNetwork(install("slirp4netns"))],
     ...[...DATABASES].map(

@@ -1,0 +1,347 @@
+/**
+ * Follows what the system calls of a program do to the files below a folder, and drops what they
+ * have not synced.
+ *
+ * Not every change shows in these calls, and a descriptor may be mistaken for one of another process.
+ * So nothing is dropped from a file unless the calls explain each byte that it has in the end.
+ */
+
+import * as fs from "node:fs";
+import { join, relative, resolve } from "node:path";
+import type { ProcessId } from "../system.js";
+import { attempt, isWithin, locateFromRoot } from "./file-boundary.js";
+import { listOwnFiles } from "./files.js";
+import { type Descriptor, FollowedFile, readAt, UNSEEN, useFile } from "./followed-file.js";
+import { readData, readPath, type TracedCall } from "./traced-calls.js";
+
+const WRITES = ["write", "writev", "pwrite64", "pwritev", "pwritev2"];
+export const SYNCS = ["fsync", "fdatasync", "sync_file_range", "sync_file_range2", "msync"];
+/** These calls change or sync files with data that strace does not show. */
+const OPAQUE = ["io_submit", "copy_file_range", "sendfile", "splice"];
+
+/** The calls that strace must show. */
+export const FOLLOWED_CALLS = [
+  ...WRITES,
+  ...SYNCS,
+  ...OPAQUE,
+  ..."sync syncfs open openat openat2 creat dup dup2 dup3 fcntl lseek mmap".split(" "),
+  ..."truncate ftruncate fallocate rename renameat renameat2 link linkat unlink unlinkat".split(
+    " ",
+  ),
+];
+
+/** The doubt about a file that its program can change without any call. */
+const MAPPED = "mmap";
+
+/** What a program has at one moment. The paths of its descriptors and mappings are the kernel's. */
+export interface ProgramFiles {
+  readonly files: ReadonlyMap<string, Pick<fs.Stats, "size" | "mtimeMs">>;
+  readonly descriptors: readonly (Descriptor & { readonly path: string; readonly fd: number })[];
+  readonly mappings: readonly { readonly path: string; readonly isWritable: boolean }[];
+  readonly cwd: string;
+}
+
+/** @throws if a file, a descriptor or a process disappears meanwhile */
+export function listProgramFiles(folder: string, processes: readonly ProcessId[]): ProgramFiles {
+  const { O_APPEND, O_DSYNC, O_DIRECT } = fs.constants;
+  const folders = processes.map(({ pid }) => `/proc/${pid}`);
+
+  const descriptors = folders.flatMap((proc) =>
+    fs.readdirSync(`${proc}/fd`).flatMap((fd) => {
+      const path = attempt(() => fs.readlinkSync(`${proc}/fd/${fd}`), "");
+      if (!path.startsWith(folder)) return [];
+
+      const info = fs.readFileSync(`${proc}/fdinfo/${fd}`, "latin1");
+      const flags = Number.parseInt(/^flags:\s+(\d+)/m.exec(info)![1]!, 8);
+      const position = Number(/^pos:\s+(\d+)/m.exec(info)![1]);
+      const appends = (flags & O_APPEND) !== 0;
+      const syncs = (flags & (O_DSYNC | O_DIRECT)) !== 0;
+      return { path, fd: Number(fd), position, appends, syncs };
+    }),
+  );
+
+  const mappings = folders
+    .flatMap((proc) => [...fs.readFileSync(`${proc}/maps`, "utf8").matchAll(SHARED_MAPPING)])
+    .map(([, permission, path]) => ({ path: path!, isWritable: permission === "w" }));
+
+  return {
+    files: new Map(listOwnFiles(folder).map((path) => [path, fs.statSync(path)])),
+    descriptors,
+    mappings,
+    cwd: fs.readlinkSync(`${folders.at(-1)}/cwd`),
+  };
+}
+
+/** Matches a line of /proc/PID/maps, such as `7f00-7f80 rw-s 00000000 fe:00 12   /data/index`. */
+const SHARED_MAPPING = /^\S+ .(.).s [^/\n]*(\/.*)$/gm;
+
+/** What a power failure has found. The paths are relative to the folder. */
+export interface DroppedWrites {
+  /** The files that the program has changed, as far as kvtest could follow it. */
+  readonly changed: readonly string[];
+  /** Those of them that have lost changes. */
+  readonly lost: readonly string[];
+  /** The files that stay as they are, because it is not known what was synced. */
+  readonly unknown: readonly { readonly file: string; readonly why: string }[];
+}
+
+export class FollowedFolder {
+  readonly #folder: string;
+  readonly #copies: string;
+  readonly #start: ProgramFiles;
+  readonly #files = new Map<string, FollowedFile>();
+  /** The working directory that strace has last shown for each thread, and for any. */
+  readonly #cwds = new Map<string, string>();
+  #cwd: string;
+  /** The writes that the end of their program has interrupted. */
+  readonly #interrupted: TracedCall[] = [];
+  #created = 0;
+  #lastSyncAt = 0;
+  #lastRenameAt = 0;
+
+  /** @param copies has a copy of the folder under the name `start`, which was made after `start` */
+  constructor(folder: string, copies: string, start: ProgramFiles) {
+    this.#folder = folder;
+    this.#copies = copies;
+    this.#start = start;
+    this.#cwd = start.cwd;
+    for (const [path, { size }] of start.files) {
+      this.#files.set(path, new FollowedFile(join(copies, "start", relative(folder, path)), size));
+    }
+    for (const { path, fd, ...opened } of start.descriptors) {
+      addDescriptor(this.#find(path), fd, opened);
+    }
+    for (const { path, isWritable } of start.mappings) addMapping(this.#find(path), isWritable);
+  }
+
+  follow(call: TracedCall): void {
+    const { name, args, result, beganAt, endedAt } = call;
+    const cwd = args[0]!.startsWith("AT_FDCWD") ? readPath(args[0]) : null;
+    if (cwd !== null) {
+      this.#cwds.set(call.thread, cwd);
+      this.#cwd = cwd;
+    }
+
+    if (result === null) {
+      if (WRITES.includes(name)) this.#interrupted.push(call);
+      return;
+    }
+
+    const file = this.#find(readPath(args[0]));
+    const descriptor = file?.descriptors.get(Number.parseInt(args[0]!, 10));
+    const returned = Number.parseInt(result, 10);
+    if (WRITES.includes(name)) {
+      if (file) write(file, call, () => readData(args).subarray(0, returned));
+      return;
+    }
+    if (OPAQUE.includes(name)) {
+      for (const arg of args) distrust(this.#find(readPath(arg)));
+      return;
+    }
+
+    switch (name) {
+      case "fsync":
+      case "fdatasync":
+        return this.#sync(call, (one) => one === file);
+      case "sync_file_range":
+      case "sync_file_range2":
+        // Without this flag, the call is only a hint.
+        return this.#sync(call, (one) => one === file && args.join().includes("WAIT_AFTER"));
+      case "msync":
+        return this.#sync(call, (one) => one.isMapped);
+      case "sync":
+      case "syncfs":
+        return this.#sync(call, () => true);
+      case "open":
+      case "openat":
+      case "openat2":
+      case "creat":
+        return this.#open(call, result);
+      case "dup":
+      case "dup2":
+      case "dup3":
+      case "fcntl":
+        // strace shows a path after the result only if that is a new descriptor.
+        if (descriptor && readPath(result) !== null) addDescriptor(file, returned, descriptor);
+        return;
+      case "lseek":
+        if (descriptor) descriptor.position = returned;
+        return;
+      case "mmap":
+        if (!args[3]!.includes("MAP_SHARED")) return;
+        return addMapping(this.#find(readPath(args[4])), args[2]!.includes("PROT_WRITE"));
+      case "ftruncate":
+        return file?.resize(Number(args[1]), endedAt);
+      case "truncate":
+        return this.#files.get(this.#listNames(call)[0]!)?.resize(Number(args[1]), endedAt);
+      case "fallocate":
+        if (args[1] === "FALLOC_FL_KEEP_SIZE") return;
+        if (args[1] !== "0") return distrust(file);
+        return file?.resize(Math.max(file.size, Number(args[2]) + Number(args[3])), endedAt);
+      case "unlink":
+      case "unlinkat": {
+        const [path] = this.#listNames(call);
+        this.#files.get(path!)?.remove();
+        this.#files.delete(path!);
+        return;
+      }
+      case "link":
+      case "linkat":
+        // A file with two names may be synced under either.
+        return this.#distrustNames(call);
+      case "rename":
+      case "renameat":
+      case "renameat2":
+        if (this.#lastSyncAt > beganAt) this.#syncAll(this.#lastSyncAt);
+        this.#lastRenameAt = endedAt;
+        return args[4]?.includes("EXCHANGE") ? this.#distrustNames(call) : this.#rename(call);
+    }
+  }
+
+  /** Drops from each file what was written after its last sync. The program must be dead. */
+  async dropUnsynced(): Promise<DroppedWrites> {
+    for (const call of this.#interrupted) this.#followInterrupted(call);
+
+    const changed: string[] = [];
+    const lost: string[] = [];
+    const unknown: { file: string; why: string }[] = [];
+    for (const path of listOwnFiles(this.#folder)) {
+      const name = relative(this.#folder, path);
+      const { size, mtimeMs, nlink } = fs.statSync(path);
+      const before = this.#start.files.get(path);
+      const file = this.#files.get(path) ?? this.#create(path, UNSEEN);
+      // Writes through a mapping need not change the time of a file.
+      const isAsBefore = before?.size === size && before.mtimeMs === mtimeMs;
+      if (isAsBefore && !file.hasChanged && file.doubt !== MAPPED) continue;
+
+      // A file with a second name may be one of the user.
+      if (nlink > 1) distrust(file);
+      if (await file.dropUnsynced(path)) lost.push(name);
+      if (file.doubt !== null) unknown.push({ file: name, why: file.doubt });
+      else if (file.hasChanged) changed.push(name);
+    }
+    return { changed, lost, unknown };
+  }
+
+  /** Any part of such a write may have happened, so the file itself is asked. */
+  #followInterrupted(call: TracedCall): void {
+    const path = readPath(call.args[0]);
+    const file = this.#find(path);
+    if (path === null || file === undefined) return;
+
+    const { length } = readData(call.args);
+    const readBack = (position: number): Buffer =>
+      useFile(locateFromRoot(this.#folder, path), fs.constants.O_RDONLY, (fd) =>
+        readAt(fd, position, length),
+      );
+    write(file, call, (position) => attempt(() => readBack(position), Buffer.alloc(0)));
+  }
+
+  #open({ name, args, endedAt }: TracedCall, result: string): void {
+    const path = readPath(result);
+    if (path === null || !isWithin(path, this.#folder)) return;
+
+    const flags = name === "creat" ? "O_CREAT|O_TRUNC" : args.join();
+    const file =
+      this.#find(path) ??
+      (flags.includes("O_CREAT") ? this.#create(locateFromRoot(this.#folder, path)) : undefined);
+    if (flags.includes("O_TRUNC")) file?.resize(0, endedAt);
+    addDescriptor(file, Number.parseInt(result, 10), {
+      position: 0,
+      appends: flags.includes("O_APPEND"),
+      syncs: /\bO_(D?SYNC|DIRECT)\b/.test(flags),
+    });
+  }
+
+  #sync({ beganAt, endedAt }: TracedCall, isSynced: (file: FollowedFile) => boolean): void {
+    this.#lastSyncAt = endedAt;
+    if (this.#lastRenameAt > beganAt) return this.#syncAll(beganAt);
+    for (const file of this.#files.values()) if (isSynced(file)) file.sync(beganAt);
+  }
+
+  /** While a sync and a rename overlap, the path that strace shows may belong to another file. */
+  #syncAll(beganAt: number): void {
+    for (const file of this.#files.values()) file.sync(beganAt);
+  }
+
+  /** Renames a file, or a folder with all files in it. */
+  #rename(call: TracedCall): void {
+    const [from = "", to = ""] = this.#listNames(call);
+    if (from === to) return;
+
+    const moved = [...this.#files].filter(([path]) => `${path}/`.startsWith(`${from}/`));
+    if (moved.length === 0) this.#create(to, UNSEEN);
+    for (const [path, file] of moved) {
+      const target = to + path.slice(from.length);
+      const replaced = this.#files.get(target);
+      if (replaced !== undefined) file.replace(replaced);
+      this.#files.delete(path);
+      this.#files.set(target, file);
+    }
+  }
+
+  #distrustNames(call: TracedCall): void {
+    for (const path of this.#listNames(call)) distrust(this.#files.get(path) ?? this.#create(path));
+  }
+
+  /** The files that a call names. Each name is relative to the descriptor before it, if it has one. */
+  #listNames({ thread, args }: TracedCall): readonly string[] {
+    return args.flatMap((arg, i) => {
+      if (!arg.startsWith('"')) return [];
+      const base = readPath(args[i - 1]) ?? this.#cwds.get(thread) ?? this.#cwd;
+      return locateFromRoot(this.#folder, resolve(base, readData([arg]).toString()));
+    });
+  }
+
+  #create(path: string, doubt: string | null = null): FollowedFile {
+    const file = new FollowedFile(join(this.#copies, String(this.#created++)), null);
+    file.doubt ??= doubt;
+    this.#files.set(path, file);
+    return file;
+  }
+
+  /** Finds a file by the path that the kernel shows for it. */
+  #find(path: string | null): FollowedFile | undefined {
+    if (!path?.startsWith(this.#folder)) return undefined;
+    return this.#files.get(locateFromRoot(this.#folder, path));
+  }
+}
+
+/** `getData` returns what was written at the position. */
+function write(file: FollowedFile, call: TracedCall, getData: (position: number) => Buffer): void {
+  const { name, args, result, endedAt } = call;
+  const descriptor = file.descriptors.get(Number.parseInt(args[0]!, 10));
+  if (descriptor === undefined) return distrust(file);
+
+  // The offset -1 stands for the position of the descriptor.
+  const [given = "-1", flags = ""] = name.startsWith("p")
+    ? args.slice(name === "pwritev2" ? -2 : -1)
+    : [];
+  const offset = Number.parseInt(given, 10);
+  const start = offset === -1 ? descriptor.position : offset;
+  const position = descriptor.appends || flags.includes("RWF_APPEND") ? file.size : start;
+
+  const data = getData(position);
+  file.write(position, data, endedAt);
+  if (offset === -1) descriptor.position = position + data.length;
+  if (result !== null && (descriptor.syncs || /RWF_D?SYNC/.test(flags))) file.sync(endedAt);
+}
+
+/**
+ * Two processes may have the same number for a file. Taking a plain write for a synced one only keeps
+ * more data, so a number that has once synced its writes always does.
+ */
+function addDescriptor(file: FollowedFile | undefined, fd: number, descriptor: Descriptor): void {
+  const hasSynced = file?.descriptors.get(fd)?.syncs === true;
+  file?.descriptors.set(fd, hasSynced ? { ...descriptor, syncs: true } : descriptor);
+}
+
+function addMapping(file: FollowedFile | undefined, isWritable: boolean): void {
+  if (file === undefined) return;
+  file.isMapped = true;
+  if (isWritable) file.doubt = MAPPED;
+}
+
+function distrust(file: FollowedFile | undefined): void {
+  if (file !== undefined) file.doubt ??= UNSEEN;
+}

@@ -1,0 +1,103 @@
+/**
+ * Reads what strace prints with `TRACE_FORMAT`. All data and paths are then in hexadecimal, so no
+ * text of the program can be mistaken for a comma, a quote or a bracket.
+ */
+
+/** The longest write that strace prints in full. It reserves five times as much memory. */
+const WRITE_BYTES_MAX = 2 ** 26;
+
+export const TRACE_FORMAT = ["-f", "-qq", "-y", "-xx", "-s", String(WRITE_BYTES_MAX)];
+
+export interface TracedCall {
+  /** The number of the thread. It is empty while strace follows only one. */
+  readonly thread: string;
+  readonly name: string;
+  /** Such as `3<\x2f\x61>` for a descriptor with its path, `"\x61"` for data, or `O_RDWR|O_CREAT`. */
+  readonly args: readonly string[];
+  /** What the call has returned, or null if it has not returned. */
+  readonly result: string | null;
+  /** The numbers of the lines on which the call began and ended. */
+  readonly beganAt: number;
+  readonly endedAt: number;
+}
+
+/** Joins the two halves in which strace prints a call if another thread comes between. */
+export class CallReader {
+  /** Whether strace has printed a message of its own, which may have displaced a call. */
+  hasComplained = false;
+  readonly #unfinished = new Map<string, { readonly text: string; readonly beganAt: number }>();
+  #partialLine = "";
+  #lines = 0;
+
+  /** Returns the calls that have ended, without those that have failed. */
+  read(chunk: string): readonly TracedCall[] {
+    const lines = chunk.split("\n");
+    lines[0] = this.#partialLine + lines[0];
+    this.#partialLine = lines.pop()!;
+    return lines.flatMap((line) => this.#readLine(line));
+  }
+
+  /** The calls that have begun and not ended. strace prints a call before the kernel sees it. */
+  listUnfinished(): readonly TracedCall[] {
+    const last = { ...splitThread(this.#partialLine), beganAt: this.#lines };
+    const earlier = [...this.#unfinished].map(([thread, begun]) => ({ thread, ...begun }));
+    return [...earlier, last].flatMap(({ thread, text, beganAt }) =>
+      parseCall(text, { thread, beganAt, endedAt: Infinity }),
+    );
+  }
+
+  #readLine(line: string): readonly TracedCall[] {
+    const endedAt = ++this.#lines;
+    const { thread, text } = splitThread(line);
+    this.hasComplained ||= text.includes("strace: ");
+
+    if (text.endsWith(UNFINISHED)) {
+      this.#unfinished.set(thread, { text: text.slice(0, -UNFINISHED.length), beganAt: endedAt });
+      return [];
+    }
+
+    const resumed = /^<\.\.\. \w+ resumed>/.exec(text)?.[0];
+    if (resumed === undefined) return parseCall(text, { thread, beganAt: endedAt, endedAt });
+
+    // The last thread that is left has no number any more.
+    const owner = thread || ([...this.#unfinished.keys()].at(-1) ?? "");
+    const begun = this.#unfinished.get(owner);
+    this.#unfinished.delete(owner);
+    if (begun === undefined) return [];
+
+    const whole = begun.text + text.slice(resumed.length);
+    return parseCall(whole, { thread, beganAt: begun.beganAt, endedAt });
+  }
+}
+
+const UNFINISHED = " <unfinished ...>";
+
+function splitThread(line: string): { readonly thread: string; readonly text: string } {
+  const [prefix = "", thread = ""] = /^\[pid +(\d+)\] /.exec(line) ?? [];
+  return { thread, text: line.slice(prefix.length) };
+}
+
+function parseCall(
+  text: string,
+  place: Pick<TracedCall, "thread" | "beganAt" | "endedAt">,
+): readonly TracedCall[] {
+  const name = /^(\w+)\(/.exec(text)?.[1];
+  const [call = "", result = "?"] = text.split(/\) += /);
+  // An error follows -1, or a question mark if the kernel will repeat the call.
+  if (name === undefined || /^(-1|\?) E/.test(result)) return [];
+
+  const args = call.slice(name.length + 1).split(", ");
+  return [{ ...place, name, args, result: result.startsWith("?") ? null : result }];
+}
+
+const decode = (escaped: string): Buffer => Buffer.from(escaped.replaceAll("\\x", ""), "hex");
+
+/** All strings among the arguments, one after the other. */
+export const readData = (args: readonly string[]): Buffer =>
+  Buffer.concat(args.flatMap((arg) => arg.split('"').slice(1, 2).map(decode)));
+
+/** The path of a descriptor. It is null for other arguments, and if the file has been deleted. */
+export function readPath(arg = ""): string | null {
+  const escaped = /<([\\x\da-f]+)>(?!\(deleted)/.exec(arg)?.[1];
+  return escaped === undefined ? null : decode(escaped).toString();
+}
