@@ -2,6 +2,7 @@
 
 import { resolve } from "node:path";
 import * as z from "zod";
+import { parseData } from "../../checker/base/json.js";
 import { errorMessage, invalidValue } from "../../checker/base/text.js";
 import { FAULT_KINDS } from "../../nemesis/fault-kinds.js";
 import { quoteFailure, runWithin } from "../../nemesis/host/run-program.js";
@@ -18,6 +19,7 @@ import { code, type Output } from "../core/fields.js";
 import { runForeignCode } from "../core/foreign-code.js";
 import { hideSecrets } from "../core/secrets.js";
 import { runStep, type StepOptions } from "./after-start.js";
+import { reportsError } from "./templates/template.js";
 
 type Node = Address & { readonly name: string };
 
@@ -139,6 +141,8 @@ export function createActions(
         ...options,
         signal,
         onOutput,
+        // The reply is judged like that of a write.
+        isRefusal: (text) => reportsError({ text, json: parseData(text) }),
       });
       if (problem === null) return shorten(hideSecrets(output)) || "done";
       throw new Error(signal.aborted ? `it took longer than ${CALL_TIMEOUT_MS / 1000} s` : problem);

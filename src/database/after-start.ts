@@ -48,6 +48,8 @@ export interface StepOptions {
   readonly signal: AbortSignal;
   /** Gets the last lines that a command has printed, or the body of a reply. */
   readonly onOutput?: (text: string) => void;
+  /** Whether a body or a standard output reports a failure, in spite of the status. Default: none does. */
+  readonly isRefusal?: (text: string) => boolean;
   /** How a request to this node is encrypted, if it is. */
   readonly findTls: (node: string) => TlsSettings | undefined;
 }
@@ -131,7 +133,10 @@ export async function runStep(
 export const ANY_NODE = "any";
 
 /** Resolves with the problem, or with null if the command succeeded. */
-async function runCommand(launch: LaunchCommand, { boundary, signal, onOutput }: StepOptions) {
+async function runCommand(
+  launch: LaunchCommand,
+  { boundary, signal, onOutput, isRefusal }: StepOptions,
+) {
   signal.throwIfAborted();
   const { file, words, options } = wrapCommand(launch, boundary);
 
@@ -157,7 +162,8 @@ async function runCommand(launch: LaunchCommand, { boundary, signal, onOutput }:
 
   const lastLines = result.all.trim().split("\n").slice(-3).join(" ");
   onOutput?.(lastLines);
-  return result.failed ? `${launch.command}: ${describeEnd(result)} ${lastLines}` : null;
+  const hasFailed = result.failed || isRefusal?.(result.stdout) === true;
+  return hasFailed ? `${launch.command}: ${describeEnd(result)} ${lastLines}` : null;
 }
 
 /** Resolves with the problem, or with null if the request succeeded. */
@@ -165,7 +171,7 @@ async function send(
   { method = "POST", to }: Exclude<AfterStart, LaunchCommand>,
   { args: [path, body = ""] = [], env = {} }: LaunchCommand,
   node: NodeSpec,
-  { signal, findTls, onOutput }: StepOptions,
+  { signal, findTls, onOutput, isRefusal }: StepOptions,
 ): Promise<string | null> {
   const { host, port } = node.peers.find(({ name }) => name === to) ?? node;
   const type =
@@ -181,5 +187,6 @@ async function send(
   const { statusCode = 0 } = reply;
   const replyBody = await text(reply);
   onOutput?.(replyBody);
-  return statusCode < 300 ? null : `${method} ${path}: ${statusCode} ${replyBody}`;
+  const hasFailed = statusCode >= 300 || isRefusal?.(replyBody) === true;
+  return hasFailed ? `${method} ${path}: ${statusCode} ${replyBody}` : null;
 }

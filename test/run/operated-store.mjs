@@ -49,6 +49,8 @@ async function handle(method, path, body) {
     else fs.appendFileSync(file, format([path, body]), { flush: syncsAtOnce });
   } else if (path === "/compact") {
     rewrite(BUG === "compacts-to-nothing" ? [] : [...values]);
+  } else if (path === "/defragment") {
+    return [200, '{"success":false}'];
   } else {
     return [404, "no such action"];
   }

@@ -62,12 +62,13 @@ test("the story of a walk names its actions and the version of each node", async
   );
 });
 
-test("an action that never succeeds is no pass", async () => {
-  const { exitCode, stdout } = await runGate(
-    { actions: { compact: { path: "/compcat" } } },
-    { trials: "compact" },
-  );
-  expect([exitCode, stdout]).toEqual([2, expect.stringContaining("/compcat")]);
+test.each([
+  [{ path: "/compcat" }, "/compcat"],
+  [{ path: "/defragment" }, '{"success":false}'],
+  ["echo ERR unknown command", "ERR unknown command"],
+])("the action %j never succeeds, which is no pass", async (compact, reply) => {
+  const { exitCode, stdout } = await runGate({ actions: { compact } }, { trials: "compact" });
+  expect([exitCode, stdout.replaceAll(/\s+/g, " ")]).toEqual([2, expect.stringContaining(reply)]);
 });
 
 test("a promise that was not tested is no pass", async () => {

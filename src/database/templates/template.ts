@@ -423,7 +423,7 @@ const FAILURE = /^\W*(?:[a-z]+[_ -])?(?:err(?:or)?|fail(?:ed|ure)?|timeout|parti
  * Whether the body of a reply reports an error. Taking such a reply for a success would accuse the
  * store of losing a write that it never acknowledged.
  */
-function reportsError({ json, text }: ParsedReply): boolean {
+export function reportsError({ json, text }: Pick<ParsedReply, "json" | "text">): boolean {
   if (json === undefined) return FAILURE.test(text);
   if (!isObject(json)) return false;
   return Object.entries(json).some(([name, value]) => {

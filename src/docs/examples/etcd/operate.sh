@@ -15,5 +15,5 @@ id=$(echo "$members" | grep -F "$url" | cut -d, -f1)
 case $1 in
   lead) unset ETCDCTL_ENDPOINTS && etcdctl --endpoints "$2" move-leader "$id" ;;
   remove) [ -z "$id" ] || etcdctl member remove "$id" ;;
-  add) etcdctl member add "$4" --peer-urls "$url" 2>&1 | grep -e added -e "already exists" ;;
+  add) etcdctl member add "$4" --peer-urls "$url" 2>&1 | grep -q -e added -e "already exists" ;;
 esac
