@@ -9,8 +9,9 @@ import { kvtestAsUser } from "../cli/ordinary-user.js";
 
 const ACTIONS = { actions: { compact: { path: "/compact" } } };
 const PREVIOUS = { previous: { start: { env: { VERSION: "1" } } }, writesUntilSnapshot: 100 };
+const GATE = ["ci", "--quiet", "--fail-fast", "--jobs", "1"];
 
-function runGate(fields: object, run: object, bug = "") {
+function runGate(fields: object, run: object, bug = "", command = GATE) {
   const dir = freshDir();
   copyFileSync(join(import.meta.dirname, "operated-store.mjs"), join(dir, "store.mjs"));
   const args = ["store.mjs", "{host}", "{port}", "{data}", "{name}", "{n1.host}:{n1.port}"];
@@ -24,7 +25,7 @@ function runGate(fields: object, run: object, bug = "") {
   };
   const suite = { database, run: { nodes: 2, rate: 100, timeout: "2s", ...run } };
   writeFileSync(join(dir, "kvtest.config.yaml"), JSON.stringify(suite));
-  return kvtestAsUser(["ci", "--quiet", "--fail-fast", "--jobs", "1"], dir);
+  return kvtestAsUser(command, dir);
 }
 
 test.each([
@@ -69,6 +70,16 @@ test.each([
 ])("the action %j never succeeds, which is no pass", async (compact, reply) => {
   const { exitCode, stdout } = await runGate({ actions: { compact } }, { trials: "compact" });
   expect([exitCode, stdout.replaceAll(/\s+/g, " ")]).toEqual([2, expect.stringContaining(reply)]);
+});
+
+test("a pass shows the last reply of an action", async () => {
+  const actions = { compact: "echo no such path" };
+  const command = ["run", "--nemesis", "compact", "--time-limit", "1"];
+  const { exitCode, stdout } = await runGate({ actions }, {}, "", command);
+  expect([exitCode, stdout]).toEqual([
+    0,
+    expect.stringMatching(/actions +compact on .*no such path/),
+  ]);
 });
 
 test("a promise that was not tested is no pass", async () => {
