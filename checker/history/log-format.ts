@@ -22,13 +22,21 @@ export const LOGGED = /(?:^|[\s:\]-]\s*)(\d+|:nemesis)\s+:(invoke|ok|fail|info)\
 /** Matches the name of a logger at the end of the text that precedes its message. */
 const LOGGER = /([\w.-]+)(?::| -)\s*$/;
 
+/**
+ * Matches at its `lastIndex` if a name with a dot ends there. It looks backwards, so that the
+ * beginning of each line is not searched.
+ */
+const AFTER_LOGGER = /(?<=\.[a-z][\w-]*(?::| -)?\s*)/iy;
+
 /** Matches a message or a line that begins like an operation: any process, and then a type. */
 const BEGINS_LIKE_OPERATION =
   /(?:^|\w(?::| -) )\s*(?::nemesis|["\w-])\S*\s+:(?:invoke|ok|fail|info)(?:\s+[^\s\d]|$)/;
 
-/** Matches a message that is an operation of a client in the form of a map, and its process. */
-const OPERATION_AS_MAP =
-  /\w\.[\w-]+(?::| -)? +(?:#[\w.]+ ?)?\{(?=:(?:index|time|type|process|f|value) )(?=.*:type :(?:invoke|ok|fail|info)\b).*?:process (\d+)/;
+/**
+ * Matches a message that has an operation of a client in the form of a map, and its process. An
+ * indented line only continues a larger value.
+ */
+const OPERATION_AS_MAP = /^(?!\s)(?=.*:type :(?:invoke|ok|fail|info)\b).*?:process (\d+)/;
 
 /** A message of jepsen.log. */
 export const MESSAGE =
@@ -36,6 +44,11 @@ export const MESSAGE =
 
 /** What a log says about an operation. */
 const LOGGED_FIELDS = ["process", "type", "f", "value", "error", "final"] as const;
+
+interface Line {
+  readonly line: number;
+  readonly text: string;
+}
 
 export class LogFormat implements FormatReader {
   readonly notes: string[] = [];
@@ -54,12 +67,16 @@ export class LogFormat implements FormatReader {
   #isLog: boolean | null = null;
   /** The logger that printed the first operation. Its name depends on the version of Jepsen. */
   #logger: string | null = null;
+  /** Whether Jepsen has ended the test. Its analysis quotes operations that are already logged. */
+  #hasEnded = false;
   /** The type of the latest event of each process. */
   readonly #latestTypes = new Map<string, string>();
+  /** By process, the latest line that mentions an operation whose completion is still to come. */
+  readonly #mentions = new Map<string, Line>();
   /** The number of harmless lines without an operation. */
   #otherLineCount = 0;
   /** The lines before the first operation. They are classified once `#isLog` is known. */
-  readonly #preamble: { readonly line: number; readonly text: string }[] = [];
+  readonly #preamble: Line[] = [];
 
   constructor(input: Input) {
     this.#input = input;
@@ -68,7 +85,14 @@ export class LogFormat implements FormatReader {
 
   read(isLast: boolean): void {
     eachLine(this.#input, isLast, (text) => this.#takeLine(text));
-    if (isLast && this.#otherLineCount > 0) {
+    if (!isLast) return;
+
+    this.#isLog ??= true;
+    this.#takePreamble();
+    // The completion that the log lacks may be in the line that mentions the operation.
+    for (const mention of this.#mentions.values()) this.#report(mention);
+
+    if (this.#otherLineCount > 0) {
       this.notes.push(`${this.#otherLineCount} lines of the log contain no operation`);
     }
   }
@@ -76,26 +100,31 @@ export class LogFormat implements FormatReader {
   #takeLine(text: string): void {
     const { scanner } = this.#input;
     const found = LOGGED.exec(text);
-    const process = found?.[1];
-    if (found === null || process === undefined || isProse(text, found)) {
+    const at = found === null ? 0 : text.indexOf(found[1]!, found.index);
+    if (found === null || isWithinSentence(text, at)) {
       if (this.#isLog === null) this.#preamble.push({ line: scanner.line, text });
-      else this.#takeOtherLine(scanner.line, text);
+      else this.#takeOtherLine({ line: scanner.line, text });
       return;
     }
 
-    const at = text.indexOf(process, found.index);
     if (this.#isLog === null) {
       this.test = parseJepsenTest({ log: this.#preamble.map((first) => first.text).join("\n") });
       this.#logger = LOGGER.exec(text.slice(0, at))?.[1] ?? null;
     }
     this.#isLog ??= at > 0;
-    for (const { line, text: other } of this.#preamble.splice(0)) this.#takeOtherLine(line, other);
-    this.#latestTypes.set(process, found[2]!);
+    this.#takePreamble();
+
+    this.#latestTypes.set(found[1]!, found[2]!);
+    this.#mentions.delete(found[1]!);
     this.#takeOperation(text.slice(at));
   }
 
+  #takePreamble(): void {
+    for (const line of this.#preamble.splice(0)) this.#takeOtherLine(line);
+  }
+
   /** Counts a line without an operation, or reports it if it looks like a damaged operation. */
-  #takeOtherLine(line: number, text: string): void {
+  #takeOtherLine({ line, text }: Line): void {
     // The settings of the test, which precede its operations, quote this message too.
     const hasBegun = this.#input.operations.events > 0;
     if (hasBegun && this.#isLog === true && text.includes("Waiting for recovery")) {
@@ -107,16 +136,19 @@ export class LogFormat implements FormatReader {
       this.#input.operations.lose(line, "a second test begins here (expected one test in a file)");
     }
 
+    this.#hasEnded ||= /\bjepsen\.core\b.* (?:Run complete|Analyzing)\b/.test(text);
+
     // In history.txt, every line is an operation, unless it continues the error message of the line
     // before.
     const isDamaged =
       this.#isLog === true
-        ? this.#mayBeLoggedOperation(text)
+        ? this.#mayBeLoggedOperation({ line, text })
         : !this.#hasError || /^(?:\d+|:nemesis)\s+:|:(?:invoke|ok|fail|info)\s+:/.test(text);
-    if (!isDamaged) {
-      this.#otherLineCount++;
-      return;
-    }
+    if (isDamaged) this.#report({ line, text });
+    else this.#otherLineCount++;
+  }
+
+  #report({ line, text }: Line): void {
     this.#input.operations.lose(
       line,
       `expected process, type, f and value, such as 0 :invoke :write 1: ${cut(text)}`,
@@ -124,12 +156,16 @@ export class LogFormat implements FormatReader {
   }
 
   /** Whether a message looks like an operation, or has a part of one and comes from their logger. */
-  #mayBeLoggedOperation(text: string): boolean {
+  #mayBeLoggedOperation({ line, text }: Line): boolean {
     if (BEGINS_LIKE_OPERATION.test(text)) return true;
 
-    // A client may print the operation that it is executing, which the log has anyway.
-    const process = OPERATION_AS_MAP.exec(text)?.[1];
-    if (process !== undefined && this.#latestTypes.get(process) !== "invoke") return true;
+    // A sentence or a map may mention an operation. That is harmless only between an invocation
+    // and a completion of its process, because the process can have no other operation there.
+    const process = (LOGGED.exec(text) ?? OPERATION_AS_MAP.exec(text))?.[1];
+    if (process !== undefined && !this.#hasEnded) {
+      if (this.#latestTypes.get(process) !== "invoke") return true;
+      this.#mentions.set(process, { line, text });
+    }
 
     const isOfLogger = this.#logger !== null && text.includes(this.#logger);
     return isOfLogger && /:(?:read|write|cas|txn|invoke|ok|fail|info)\b/.test(text);
@@ -187,12 +223,12 @@ export class LogFormat implements FormatReader {
 }
 
 /**
- * Whether what `LOGGED` found is the middle of a sentence, as in `retry 3 :ok :read from n2`: a word
- * precedes the process, and another one stands in the place of the value.
+ * Whether a word stands between the name of a logger and the position `at`, as in
+ * `my.client: retry 3 :ok :read`. What follows is then a part of a sentence, and no operation.
  */
-function isProse(text: string, { index }: RegExpExecArray): boolean {
-  const hasWordAsValue = /^\s+\d+\s+:\w+\s+:\S+\s+(?!nil\b|true\b|false\b)[a-z]/i;
-  return hasWordAsValue.test(text.slice(index)) && /\s[a-z]+$/i.test(text.slice(0, index));
+function isWithinSentence(text: string, at: number): boolean {
+  AFTER_LOGGER.lastIndex = at;
+  return !AFTER_LOGGER.test(text) && /[a-z](?::| -|\.[a-z]+)\s.*[a-z]/i.test(text.slice(0, at));
 }
 
 const cut = (text: string): string => (text.length <= 80 ? text : `${text.slice(0, 77)}...`);

@@ -141,20 +141,50 @@ describe("logs of Jepsen", () => {
     expect(verdictOf(logOf('1 :invoke "write" 2', '1 :ok "write" 2'))).toBe("invalid");
   });
 
+  test.each(["jepsen.util: [ 2327886777 ]", "main - jepsen.util", "util -"])(
+    "an operation is read after %s",
+    (prefix) => {
+      const lines = ["0 :invoke :write 1", "0 :ok :write 1"].map((op) => `INFO ${prefix} ${op}`);
+      expect(loadHistory(join(...lines)).history.operations).toHaveLength(1);
+    },
+  );
+
   test.each(["1 :invok :write 2", "my.client: alice :ok :write 2"])("%s is refused", (message) => {
     expect(verdictOf(logOf(message))).toContain("line 3: expected process, type, f and value");
   });
 
-  test("an operation that is printed as a map is refused, unless its client is executing it", () => {
-    const printed = "my.client: {:process 1, :type :ok, :f :read, :value 1}";
-    expect(verdictOf(logOf(printed))).toContain("line 3: expected process, type, f and value");
-    expect(verdictOf(logOf("1 :invoke :read nil", printed, "1 :ok :read 1"))).toBe("valid");
+  describe.each([
+    "my.client: {:process 1, :type TYPE, :f :write, :value 2}",
+    'my.client: sending {:node "n1", :type TYPE, :f :write, :value 2, :process 1}',
+    "my.client: retry 1 TYPE :write 2",
+    "my.client: retry 1 TYPE :write to n2",
+    "client: retrying: attempt 1 TYPE :write 2",
+  ])("the message %s", (pattern) => {
+    const mentions = [":invoke", ":ok"].map((type) => pattern.replace("TYPE", type));
+    const [invoke, ok] = ["1 :invoke :write 1", "1 :ok :write 1"];
+    const refusal = "expected process, type, f and value";
+
+    test.each(mentions)("is harmless only within an operation of its process: %s", (mention) => {
+      expect(verdictOf(logOf(invoke, mention, ok))).toBe("valid");
+      expect(verdictOf(logOf(mention, invoke, ok))).toContain(`line 3: ${refusal}`);
+      expect(verdictOf(logOf(invoke, ok, mention))).toContain(`line 5: ${refusal}`);
+      expect(verdictOf(logOf(invoke, mention))).toContain(`line 4: ${refusal}`);
+      expect(verdictOf(`INFO jepsen.core: Running\nINFO ${mention}`)).toContain(
+        `line 2: ${refusal}`,
+      );
+    });
+
+    test("may be part of the analysis", () => {
+      const analysis = ["jepsen.core: Analyzing...", ...mentions].map((text) => `INFO ${text}`);
+      expect(verdictOf(join(logOf(), ...analysis))).toBe("valid");
+    });
   });
 
-  test("a sentence is no operation, unless it has a value or comes from their logger", () => {
-    expect(verdictOf(logOf("my.client: retry 3 :ok :read from n2"))).toBe("valid");
-    expect(verdictOf(logOf("my.client: retry 3 :ok :read 7"))).toContain("line 3: ");
-    expect(verdictOf(logOf("retry 3 :ok :read from n2"))).toContain("line 3: ");
+  test("a sentence of the logger of operations is refused", () => {
+    const sentence = "retry 3 :ok :read from n2";
+    expect(verdictOf(logOf("3 :invoke :read nil", sentence, "3 :ok :read 1"))).toContain(
+      "line 4: ",
+    );
   });
 
   test("reads are final after the wait for recovery, not after settings that mention it", () => {
