@@ -80,6 +80,8 @@ export interface Irregularities {
   readonly backwardsNs: number;
   /** Whether the file has different times, which only order its events because they have no unit. */
   readonly lacksTimeUnit: boolean;
+  /** Whether the file has times with a unit, be it stated or assumed. */
+  readonly hasDurations: boolean;
   /** Client names, and the numbers that were assigned to them. */
   readonly named: ReadonlyMap<string, number>;
   /** Number of clients that continued after an operation with an unknown outcome. */
@@ -130,6 +132,8 @@ export class HistoryBuilder {
   readonly #invokedF: number[] = [];
   /** The code of the key in the latest invocation of the process. */
   readonly #invokedKey: number[] = [];
+  /** The time of the latest invocation of the process, in the unit of the file. */
+  readonly #invokedTime: number[] = [];
 
   /** The names of the clients with temporary numbers; null for those without a name. */
   readonly #unnumbered: (string | null)[] = [];
@@ -362,6 +366,7 @@ export class HistoryBuilder {
       backwards: this.#backwards,
       backwardsNs: this.#backwardsNs,
       lacksTimeUnit: this.#timeScale === 0 && this.#time > this.#timeOrigin,
+      hasDurations: this.#toNs(this.#time) > 0,
       named,
       resumed: this.#resumed,
       completions: this.#completions,
@@ -683,6 +688,7 @@ export class HistoryBuilder {
     this.#openRow.buffer[slot] = row;
     this.#invokedF[slot] = record.f;
     this.#invokedKey[slot] = record.key;
+    this.#invokedTime[slot] = this.#time;
     if (record.node !== ABSENT) this.#setNode(row, record.node);
     if (record.isTransaction) this.#addTransaction(record, row);
     if (record.final === TRUE) this.table.finalReads.add(event);
@@ -711,9 +717,7 @@ export class HistoryBuilder {
     else table.type[row] = INFO;
     table.completed[row] = event;
     table.completedTime[row] = this.#toNs(this.#time);
-    if (!this.#hasIndex && this.#toNs(record.time) < table.invokedTime[row]!) {
-      this.#reportOutOfOrder(record);
-    }
+    if (!this.#hasIndex && record.time < this.#invokedTime[slot]!) this.#reportOutOfOrder(record);
 
     const result = record.result === ABSENT ? record.value : record.result;
     table.result[row] = result === ABSENT ? NULL : result;

@@ -56,8 +56,8 @@ export interface ReadOptions {
   /** The kind of transactions. Default: detected from the first micro-operations. */
   readonly workload?: TransactionWorkload | undefined;
   /**
-   * The unit of times that are numbers. Default: "ns" for Jepsen's events and for events with an
-   * `index`. Other times then only order the events, and give no durations.
+   * The unit of times that are numbers. Default: "ns" for events with an `index`. Other times
+   * then only order the events, and give no durations.
    */
   readonly timeUnit?: TimeUnit | undefined;
   /** Accept a file that ends within an event, as left by a killed process. Default: false. */
@@ -187,13 +187,10 @@ export class HistoryReader {
     };
   }
 
-  /** The formats of kvtest, whose events have indexes, and of Jepsen define their unit. */
+  /** kvtest and Jepsen give each event an index, and define its time to be in nanoseconds. */
   #findTimeUnit(hasIndex: boolean): TimeUnit | null {
-    const { records, operations } = this.#input;
-    if (records.hasDates) return "ns";
-
-    const isDefined = hasIndex || (operations.isJepsen && records.hasCalls !== true);
-    return this.#options.timeUnit ?? (isDefined ? "ns" : null);
+    if (this.#input.records.hasDates) return "ns";
+    return this.#options.timeUnit ?? (hasIndex ? "ns" : null);
   }
 
   /** Reads a row of a table that the caller has parsed, in place of `push`. It needs `map`. */
@@ -306,6 +303,14 @@ export class HistoryReader {
     if (assigned > 0) {
       assumed.push(
         `${formatCount(assigned, "operation")} without a value or an answer may have stored what nobody else did`,
+      );
+    }
+
+    // Other tools write Jepsen's format too, and may not keep to its unit.
+    const isUnitKnown = isRun || records.hasDates || this.#options.timeUnit !== undefined;
+    if (operations.isJepsen && irregularities.hasDurations && !isUnitKnown) {
+      assumed.push(
+        "the times are taken to be nanoseconds, as in Jepsen (override with --time-unit)",
       );
     }
 

@@ -211,6 +211,7 @@ describe("EDN histories", () => {
     expect(read).toMatchObject({ ok: true, format: "edn" });
     expect(read.notes).toMatchInlineSnapshot(`
       [
+        "the times are taken to be nanoseconds, as in Jepsen (override with --time-unit)",
         "2 events missing in the file (first before line 2)",
       ]
     `);

@@ -390,6 +390,23 @@ describe("figures", () => {
     expect(findAgeMs((ms) => new Date(sinceEpoch(ms)).toISOString())).toBe(20_000);
   });
 
+  test("times in EDN are nanoseconds only with Jepsen's index, and that is said", () => {
+    const read = (members: (index: number) => string, options: CheckOptions = {}) => {
+      const lines = inTurn("write 1").split("\n");
+      const text = join(...lines.map((line, i) => line.replace("}", ` ${members(i)}}`)));
+      const { history, notes } = loadHistory(text, options);
+      return [columnsOf(history).completedTime[0], ...notes];
+    };
+    const timed = (index: number): string => `:time ${5 * index}`;
+    const indexed = (index: number): string => `:index ${index} ${timed(index)}`;
+
+    expect(read(indexed)).toEqual([5, expect.stringContaining("taken to be nanoseconds")]);
+    expect(read(timed)).toEqual([0, expect.stringContaining("the times have no unit")]);
+    expect(read(indexed, { timeUnit: "ms" })).toEqual([5_000_000]);
+    expect(read(timed, { timeUnit: "ns" })).toEqual([5]);
+    expect(read((index) => `:index ${index}`)).toEqual([0]);
+  });
+
   test("times without a unit still order transactions that have no invocations", () => {
     const steps = [[["w", "x", 1]], [["r", "x", null]], [["r", "x", null]]];
     const completions = steps.map((value, time) => ({
