@@ -128,7 +128,7 @@ export class MicroOperations {
   isKeyed(code: number): boolean {
     if (code >= NULL || code === ABSENT) return false;
     const { values } = this.#builder;
-    if (values.lengthOf(code) !== 2 || !values.isScalar(values.member(code, 0))) return false;
+    if (values.lengthOf(code) !== 2) return false;
 
     const steps = values.member(code, 1);
     if (values.lengthOf(steps) < 1 || values.lengthOf(values.member(steps, 0)) < 2) return false;

@@ -224,6 +224,15 @@ describe("transactions within independent keys", () => {
     expect(verdicts).toEqual(["valid", "invalid", "invalid"]);
   });
 
+  test.each(['"a"', ":a", "[1 2]", "{:table 1}"])("the key may be %s", (key) => {
+    const reading = (value: string): string =>
+      inTurn(
+        `write [${key} [[:w 0 1]]]`,
+        `read [${key} [[:r 0 nil]]] -> [${key} [[:r 0 ${value}]]]`,
+      );
+    expect(["1", "nil"].map((value) => verdictOf(reading(value)))).toEqual(["valid", "invalid"]);
+  });
+
   test("a read step without its answer is refused, not taken for a read of nothing", () => {
     const answering = (step: string): string =>
       verdictOf(inTurn("txn [7 [[:w 0 1]]]", `txn [7 [[:r 0]]] -> [7 [${step}]]`));
