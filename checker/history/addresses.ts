@@ -31,10 +31,14 @@ export function findAddress(history: History, objects: readonly number[]): Probl
       .find((found) => found !== undefined);
   };
 
+  // The key of an operation is the text of its value.
+  const keys = new Set<Json>([...addresses].map((code) => values.text(code)));
+
   for (const { f, type, key, value, result, invoked, completed } of history.operations) {
     if (type === "fail") continue;
 
-    const inRequest = search(key) ?? (returnsValue(f) ? undefined : search(value));
+    const inArgument = returnsValue(f) ? undefined : search(value);
+    const inRequest = keys.has(key) ? key : inArgument;
     const inAnswer = type === "ok" && answerOf(f) !== "none" ? search(result) : undefined;
     const found = inRequest ?? inAnswer;
     if (found === undefined) continue;

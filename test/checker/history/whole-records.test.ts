@@ -118,6 +118,13 @@ describe("values without contents", () => {
     );
   });
 
+  test.each(['#object["[B" 0x1a "[B@1a"]', '"[B@1a"'])("%s is refused as a key", (key) => {
+    const other = key.replaceAll("1a", "3c");
+    expect(verdictOf(inTurn(`write [${key} 1]`, `read [${other} nil] -> [${other} 1]`))).toMatch(
+      /line 1: .* names an object without its contents/,
+    );
+  });
+
   test("are harmless in errors and faults", () => {
     const object = '#object[Error 0x1a "Error@1a"]';
     const other = events(
