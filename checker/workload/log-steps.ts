@@ -110,15 +110,17 @@ class StepReader {
   #takeSteps(op: Operation): void {
     const steps = toList(op.value);
     const answers = toList(op.result);
-    if (op.type === "ok" && answers.length !== steps.length) {
+    const lacksAnswers = op.type === "ok" && answers.length < steps.length;
+    if (lacksAnswers || answers.length > steps.length) {
       return this.#refuse(op, op.result, `an answer to each step of ${formatShort(op.value)}`);
     }
 
     for (const [i, step] of steps.entries()) {
       const [name, ...operands] = toList(step);
       const answer = toList(answers[i]);
+      const hasOperands = operands.some((operand) => operand !== null);
       if (name === "send" && operands.length === 2) this.#takeSend(op, operands, answer);
-      else if (name === "poll") this.#takePoll(op, answer);
+      else if (name === "poll" && !hasOperands) this.#takePoll(op, answer);
       else this.#refuse(op, step, "[send key message] or [poll]");
     }
   }

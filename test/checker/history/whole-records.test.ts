@@ -302,6 +302,15 @@ describe("kafka", () => {
     expect(verdictOf(join(sent, poll(1, "[0 10]"), dropped))).toContain("judged: line 5: ");
   });
 
+  test.each([
+    ["[[:poll 5]]", "ok", "[[:poll {}]]"],
+    ["[[:poll]]", "info", "[[:poll {}] [:poll {1 [[3 99]]}]]"],
+  ])("the surplus in %s with %s %s is reported", (steps, type, answers) => {
+    const surplus = events(`2 invoke poll ${steps}`, `2 ${type} poll ${answers}`);
+    const text = join(sent, poll(1, "[0 10] [1 11] [2 12]"), surplus);
+    expect(verdictOf(text)).toContain("judged: line 5: ");
+  });
+
   test("messages that nobody polled are counted, and are a question after an empty poll", () => {
     const first = join(sent, poll(1, "[0 10]"));
     expect(check(first).verdict.status).toBe("valid");
