@@ -9,6 +9,7 @@
 import { isArray, isObject, type Json, sameJson } from "../base/json.js";
 import { addTo, countBelow } from "../base/lists.js";
 import { formatShort } from "../counterexample/counterexample.js";
+import { canonical } from "../history/canonical.js";
 import { copyOperation, type History, type Operation } from "../history/operation.js";
 
 /** The part of a poll or replay that concerns one log. */
@@ -53,6 +54,8 @@ class StepReader {
   readonly #polls: (Omit<Poll, "from"> & { readonly from: number | null })[] = [];
   /** Whether a client may be a subscriber unless it is known to have assigned itself its logs. */
   readonly #hasGroups: boolean;
+  /** The log and the message of each step that sends. */
+  readonly #sent = new Set<string>();
   /** The processes whose latest choice of logs was a successful `assign`. */
   readonly #assigned = new Set<number>();
   /** By process and log, the offset at which the next poll continues. */
@@ -131,6 +134,11 @@ class StepReader {
     if (op.type === "ok" && !sameJson(answer, ["send", log, [offset, message]])) {
       return this.#refuse(op, answer, `the offset of ${formatShort(["send", log, message])}`);
     }
+
+    // A poll could not show which of two equal messages it returned.
+    const name = canonical([log, message]);
+    if (this.#sent.has(name)) this.#refuse(op, message, "a message that is new to its log");
+    this.#sent.add(name);
 
     const key = typeof log === "string" ? log : JSON.stringify(log);
     this.#addSend(copyOperation(op, { f: "send", key, value: message, result: offset }));

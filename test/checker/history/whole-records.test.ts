@@ -328,6 +328,17 @@ describe("kafka", () => {
     expect(polling("[[:poll]]")).toContain('line 5: ["poll"] cannot be read');
   });
 
+  test.each([
+    ["ok", "[3 10]"],
+    ["info", "10"],
+    ["fail", "10"],
+  ])("a message that is sent again with the outcome %s accuses nobody", (type, answer) => {
+    const again = events("0 invoke send [[:send 1 10]]", `0 ${type} send [[:send 1 ${answer}]]`);
+    expect(verdictOf(join(sent, poll(1, "[0 10] [1 11] [2 12]"), again))).toContain(
+      "line 5: 10 cannot be read (expected a message that is new to its log)",
+    );
+  });
+
   test("no message is said to be lost or kept unless it was read", () => {
     const countLost = (messages: string) => check(join(sent, poll(1, messages))).verdict.lostWrites;
     expect(countLost("[0 10] [1 11]")).toBeNull();
