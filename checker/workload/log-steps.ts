@@ -156,9 +156,11 @@ class StepReader {
   #takePoll(op: Operation, answer: readonly Json[]): void {
     const [name, logs = null] = answer;
     if (op.type === "fail" || (op.type === "info" && name !== "poll")) return;
-    const lacksMessages = op.type === "ok" && answer.length < 2;
-    if (name !== "poll" || answer.length > 2 || lacksMessages) {
-      return this.#refuse(op, answer, "[poll messages]");
+    if (name !== "poll" || answer.length > 2) return this.#refuse(op, answer, "[poll messages]");
+    if (op.type === "ok" && answer.length < 2) {
+      const why =
+        "this poll does not say what it returned. Maelstrom may leave that out of history.edn: check history.txt or jepsen.log";
+      this.problem ??= { op, why };
     }
 
     const positions = this.#positions.get(op.process) ?? new Map<string, number>();

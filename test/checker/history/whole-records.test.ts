@@ -325,7 +325,7 @@ describe("kafka", () => {
     const polling = (answer: string): string =>
       verdictOf(join(sent, poll(1, "[0 10] [1 11] [2 12]"), inTurn(`poll [[:poll]] -> ${answer}`)));
     expect(polling("[[:poll {}]]")).toBe("valid");
-    expect(polling("[[:poll]]")).toContain('line 5: ["poll"] cannot be read');
+    expect(polling("[[:poll]]")).toMatch(/line 5: this poll does not say .* check history.txt/);
   });
 
   test.each([
