@@ -8,6 +8,7 @@ import { chooseByOrder, countPassSteps, searchChoices } from "./choices.js";
 import { findCommitOrder } from "./commit-order.js";
 import { type Committed, restrict, withoutMissedRows } from "./committed.js";
 import type { Decision } from "./decision.js";
+import { findDifferingReads } from "./differing-reads.js";
 import {
   type CommitRule,
   implies,
@@ -87,6 +88,9 @@ function decideInTurns(committed: Committed, level: Level, stepsMax: number): De
     const decision = decideChosen(committed, steps);
     if (decision.kind !== "unknown") return decision;
   }
+
+  const differing = findDifferingReads(committed);
+  if (differing !== null) return violated(differing);
 
   const { search, byStart } = createSerialSearch(committed);
   for (; ; steps = Math.min(2 * steps, stepsMax)) {

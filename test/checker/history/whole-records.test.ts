@@ -386,6 +386,22 @@ describe("final reads", () => {
   });
 });
 
+describe("two reads of transactions that differ", () => {
+  const each = (type: string): string[] =>
+    Array.from({ length: 200 }, (_, i) => `${i + 1} ${type} txn [[:w 0 ${i % 5}] [:w 1 ${i % 3}]]`);
+  const reads = inTurn("txn [[:r 0 nil]] -> [[:r 0 1]]", "txn [[:r 0 nil]] -> [[:r 0 2]]");
+  const written = events(...each("invoke"), ...each("ok"));
+
+  test("need no search after all writes have ended, although values repeat", () => {
+    expect(verdictOf(join(written, reads), { stepsMax: 100 })).toBe("invalid");
+  });
+
+  test.each(["info", "ok"])("are explained by a write that ends later with %s", (type) => {
+    const [invoke, end] = ["invoke", type].map((one) => events(`300 ${one} txn [[:w 0 2]]`));
+    expect(verdictOf(join(written, invoke!, reads, end!))).toBe("valid");
+  });
+});
+
 describe("figures", () => {
   test.each([
     ["set", ["add 1", "read nil -> [1]", "add 2"], "read nil -> [1 2]"],
