@@ -15,9 +15,10 @@ import { INVOKE, NEMESIS, TRUE } from "./values.js";
 
 /**
  * Matches the process and the type of an operation, and the beginning of its f. That is a keyword,
- * a text or a list.
+ * a text or a list. The match begins before the type and looks back for the process, which is
+ * faster than trying each number of the timestamp.
  */
-export const LOGGED = /(?:^|[\s:\]-]\s*)(\d+|:nemesis)\s+:(invoke|ok|fail|info)\s+[:"[(]\S/;
+export const LOGGED = /\s:(?<=(?:^|[\s:\]-])(\d+|:nemesis)\s+:)(invoke|ok|fail|info)\s+[:"[(]\S/;
 
 /** Matches the name of a logger at the end of the text that precedes its message. */
 const LOGGER = /([\w.-]+)(?::| -)\s*$/;
@@ -100,7 +101,7 @@ export class LogFormat implements FormatReader {
   #takeLine(text: string): void {
     const { scanner } = this.#input;
     const found = LOGGED.exec(text);
-    const at = found === null ? 0 : text.indexOf(found[1]!, found.index);
+    const at = found === null ? 0 : text.lastIndexOf(found[1]!, found.index);
     if (found === null || isWithinSentence(text, at)) {
       if (this.#isLog === null) this.#preamble.push({ line: scanner.line, text });
       else this.#takeOtherLine({ line: scanner.line, text });
