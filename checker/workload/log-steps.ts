@@ -35,6 +35,12 @@ export function hasLogSteps({ key, value }: Operation): boolean {
   return isArray(first) && (first[0] === "send" || first[0] === "poll");
 }
 
+/** Whether an operation succeeded, but has a poll that does not say what it returned. */
+export function lacksPolledMessages(op: Operation): boolean {
+  if (op.type !== "ok" || !hasLogSteps(op)) return false;
+  return toList(op.result).some((answer) => sameJson(answer, ["poll"]));
+}
+
 export function listLogSteps({ operations }: History): LogSteps {
   const reader = new StepReader(operations.some(({ f }) => f === "subscribe"));
   for (const op of operations) reader.take(op);

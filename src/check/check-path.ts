@@ -1,6 +1,6 @@
 /** Checks a history file or a run directory. */
 
-import { join } from "node:path";
+import { basename, join } from "node:path";
 import {
   applyInitial,
   type CheckOptions,
@@ -13,16 +13,19 @@ import type { CheckerName } from "../../checker/checker-names.js";
 import { findDetails } from "../../checker/checks.js";
 import { translateWorkloadName } from "../../checker/history/jepsen.js";
 import type { History } from "../../checker/history/operation.js";
+import { columnsOf } from "../../checker/history/operation-columns.js";
 import { FORMATS, type ReadHistory, type ReadOptions } from "../../checker/history/reader.js";
 import { CHECK_NAMES, judgeHistory, type RunVerdict } from "../../checker/judge.js";
 import type { CheckResult } from "../../checker/verdict.js";
 import type { BankOptions } from "../../checker/workload/bank.js";
 import { chooseWorkload } from "../../checker/workload/detect.js";
+import { lacksPolledMessages } from "../../checker/workload/log-steps.js";
 import { readExpected } from "../core/expectation.js";
 import type { RunConfig } from "../core/test-spec.js";
 import { UsageError } from "../core/usage-error.js";
 import { RUN_FILES } from "../directory/files.js";
 import { readHistoryFile } from "../directory/history-file.js";
+import { findStoredTest } from "../directory/store-folder.js";
 import { describeOperations, type Input, refusal } from "./check-input.js";
 import {
   type CheckCommandOptions,
@@ -68,8 +71,9 @@ export async function checkPath(path: string, given: CheckFlags, warn: Warn): Pr
   };
   // A module is drafted only for a file that has none yet.
   const kept = run === null && options.map === undefined ? [] : null;
-  const read = await readHistoryFile(file, readOptions, kept ?? []);
-  if (!read.ok) throw await refusal(file, read, kept);
+  const first = await readHistoryFile(file, readOptions, kept ?? []);
+  if (!first.ok) throw await refusal(file, first, kept);
+  const read = (await readFileWithPolls(file, first, readOptions)) ?? first;
 
   // kvtest wrote the history of a run itself, so there is no doubt about how to read it, and the
   // database started empty.
@@ -82,6 +86,35 @@ export async function checkPath(path: string, given: CheckFlags, warn: Warn): Pr
     throw await refusal(file, { problems, problemCount: problems.length, notes: read.notes }, kept);
   }
 }
+
+/**
+ * Maelstrom's history.edn can lack the messages of the final polls, while history.txt and the log
+ * have them. Reads the first other file of the folder `path` that has them. Returns null if nothing
+ * is missing in `first`, or if there is no such file.
+ */
+async function readFileWithPolls(
+  path: string,
+  first: ReadHistory,
+  options: ReadOptions,
+): Promise<ReadHistory | null> {
+  const stored = path === "-" ? null : findStoredTest(path);
+  if (stored === null || !hasPollsWithoutMessages(first.history)) return null;
+
+  for (const file of stored.otherFiles) {
+    const read = await readHistoryFile(file, options);
+    // A file that was cut short may lack just the poll that shows a loss.
+    const isWhole = read.ok && read.history.events === first.history.events;
+    if (!isWhole || hasPollsWithoutMessages(read.history)) continue;
+
+    const note = `found ${file}, and used it because ${basename(stored.file)} does not say what some polls returned`;
+    return { ...read, notes: [note, ...read.notes], test: first.test };
+  }
+  return null;
+}
+
+/** The names are looked at first, so that other workloads need no list of their operations. */
+const hasPollsWithoutMessages = (history: History): boolean =>
+  columnsOf(history).names.includes("poll") && history.operations.some(lacksPolledMessages);
 
 /** Judges a run whose workload no built-in checker knows. */
 function checkOwnWorkload(read: ReadHistory, recorded: RunConfig, flags: CheckFlags): CheckedPath {

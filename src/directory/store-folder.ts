@@ -22,6 +22,8 @@ const HEAD_BYTES = 1 << 20;
 
 export interface StoredTest {
   readonly file: string;
+  /** The other files of the folder that can hold the same history. */
+  readonly otherFiles: readonly string[];
   readonly test: JepsenTest;
 }
 
@@ -42,12 +44,13 @@ export function findStoredTest(path: string): StoredTest | null {
     const [log, results] = ["jepsen.log", "results.edn"].map((name) => readHead(join(dir, name)));
     return {
       file,
+      otherFiles: files.filter((other) => other !== file),
       test: parseJepsenTest({ log, results, name: basename(dirname(realpathSync(dir))) }),
     };
   }
 
   return existsSync(join(path, "results.edn"))
-    ? { file: join(path, "history.edn"), test: {} }
+    ? { file: join(path, "history.edn"), otherFiles: [], test: {} }
     : null;
 }
 

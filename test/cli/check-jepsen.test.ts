@@ -151,6 +151,27 @@ test("a folder gives the history and the workload, but not the verdict", async (
   );
 });
 
+test("if history.edn lacks the messages of a poll, a whole file that has them is checked", async () => {
+  const before = [...sends, poll("[0 7]"), assign];
+  const withoutMessages = edn(...before, "1 poll [[:poll]]");
+  const checkWith = (files: { readonly [name: string]: string }): Promise<string> =>
+    check(createStore("kafka", { "history.edn": withoutMessages, ...files }));
+  const whole = txt(...before, poll("[0 7] [1 8] [2 9]"));
+
+  expect(await checkWith({ "history.txt": whole })).toMatch(
+    /^VALID.*history.txt,\s+and\s+used\s+it\s+because\s+history.edn/s,
+  );
+  const lost = txt(...before, poll("[0 7] [2 9]"));
+  expect(await checkWith({ "history.txt": lost })).toMatch(/^INVALID.*without\s+message\s+8/s);
+
+  const cutShort = txt(...before);
+  expect(await checkWith({ "history.txt": cutShort })).toMatch(/^UNKNOWN/);
+  const log = whole.replaceAll(/^/gm, "INFO  jepsen.util - ");
+  expect(await checkWith({ "history.txt": cutShort, "jepsen.log": log })).toMatch(
+    /^VALID.*found\s+\S*jepsen.log/s,
+  );
+});
+
 test("an empty history.edn does not hide history.txt, and a fault is named only if it came first", async () => {
   const [stale, fault] = [
     txt("0 write 1", "0 write 2", "1 read nil -> 1"),
