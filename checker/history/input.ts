@@ -9,7 +9,7 @@ import type { Problems } from "./problems.js";
 import type { RecordReader } from "./record.js";
 import type { Scanner } from "./scanner.js";
 import type { TransactionBuilder } from "./transaction-builder.js";
-import { decodeUtf8 } from "./utf8.js";
+import { decodeLatin1, decodeUtf8 } from "./utf8.js";
 
 export interface Input {
   /** Unread bytes are between `at` and `end`. A format advances `at`. */
@@ -39,12 +39,14 @@ const RETURN = 13;
 
 /**
  * Calls `take` with every complete line that is not blank, and at the end of the input also with a
- * last line without a newline.
+ * last line without a newline. A line that is not UTF-8 is a problem, unless `isIrrelevant` accepts
+ * it. That function gets the line as Latin-1.
  */
 export function eachLine(
   { scanner, operations }: Input,
   isLast: boolean,
   take: (text: string) => void,
+  isIrrelevant: (text: string) => boolean = () => false,
 ): void {
   const { bytes } = scanner;
   while (scanner.at < scanner.end) {
@@ -58,7 +60,9 @@ export function eachLine(
     try {
       text = decodeUtf8(bytes, start, end > start && bytes[end - 1] === RETURN ? end - 1 : end);
     } catch {
-      operations.lose(scanner.line, "is not UTF-8");
+      const bytewise = decodeLatin1(bytes.subarray(start, end));
+      if (isIrrelevant(bytewise)) text = bytewise;
+      else operations.lose(scanner.line, "is not UTF-8");
     }
     if (text.trim() !== "") take(text);
 

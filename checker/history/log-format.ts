@@ -85,7 +85,9 @@ export class LogFormat implements FormatReader {
   }
 
   read(isLast: boolean): void {
-    eachLine(this.#input, isLast, (text) => this.#takeLine(text));
+    // On Windows, Jepsen prints its analysis in the encoding of the system.
+    const isAnalysis = (text: string): boolean => this.#hasEnded && !LOGGED.test(text);
+    eachLine(this.#input, isLast, (text) => this.#takeLine(text), isAnalysis);
     if (!isLast) return;
 
     this.#isLog ??= true;

@@ -172,6 +172,19 @@ test("if history.edn lacks the messages of a poll, a whole file that has them is
   );
 });
 
+test("only the analysis in a log may have another encoding than UTF-8", () => {
+  const operations = txt("0 write 1", "1 read nil -> 1").replaceAll(/^/gm, "INFO  jepsen.util - ");
+  const end = "INFO  jepsen.core - Run complete, writing";
+  const cheer = "Everything looks good! \u00A9c";
+  const checkLines = (...lines: readonly string[]): string =>
+    checkHistory(Buffer.from(lines.join("\n"), "latin1"), { allowUntested: true }).verdict.status;
+
+  expect(checkLines(operations, end, cheer)).toBe("valid");
+  expect(() => checkLines(operations, cheer, end)).toThrow("is not UTF-8");
+  const late = 'INFO  jepsen.util - 0 :invoke :write "\u00A9"';
+  expect(() => checkLines(operations, end, late)).toThrow("is not UTF-8");
+});
+
 test("an empty history.edn does not hide history.txt, and a fault is named only if it came first", async () => {
   const [stale, fault] = [
     txt("0 write 1", "0 write 2", "1 read nil -> 1"),
