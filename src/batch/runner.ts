@@ -204,20 +204,22 @@ export class Runner {
       const shared = this.#findShared(test);
       shared.runs++;
       const worker = await shared.worker;
-      return run(worker).finally(async () => {
-        if (--shared.runs > 0) return;
-        this.#shared.delete(shared);
-        await worker.close();
-      });
+      try {
+        return await run(worker);
+      } finally {
+        if (--shared.runs === 0) {
+          this.#shared.delete(shared);
+          await worker.close();
+        }
+      }
     }
 
+    // After anything but a simulation that has ended well, the worker exits by itself.
     const isSimulated = test.test.simulated === true;
     const idle = isSimulated ? this.#idle.pop() : undefined;
     const worker = idle && this.#workers.has(idle) ? idle : await this.#start(test);
-    if (!isSimulated) return run(worker).finally(() => worker.close());
-
     const result = await run(worker);
-    this.#idle.push(worker);
+    if (isSimulated) this.#idle.push(worker);
     return result;
   }
 

@@ -69,8 +69,9 @@ Exit codes: 0 no violation, 1 a run is invalid, 2 results are missing or unknown
       process.exitCode = await runCi(suite, flags, async () => {
         const path = hasSuite ? (suite ?? ".") : null;
         const selected = await selectCampaign(path, command.opts<CampaignOptions>(), line);
-        if (!hasSuite)
-          for (const { test } of selected.runs) warnOfUnusedFields(test.resolved.loaded);
+        for (const { test } of hasSuite ? [] : selected.runs) {
+          warnOfUnusedFields(test.resolved.loaded);
+        }
         return selected;
       });
     });

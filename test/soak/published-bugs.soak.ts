@@ -130,8 +130,9 @@ async function search(options: string, version: Version | null, symptom: RegExp,
     );
     for (const { checker, title, endedMs, command } of findings) {
       console.log(`${checker}: ${title}\n${command}`);
-      if (symptom.test(`${checker}: ${title}`))
+      if (symptom.test(`${checker}: ${title}`)) {
         return { foundMs: usedMs + endedMs, others, exitCode };
+      }
       others.push(`${checker}: ${title}`);
     }
     if (findings.length === 0 || performance.now() - startMs >= budgetMs) {
