@@ -40,7 +40,10 @@ const LINES_MAX = { failure: 6, named: 30, unusual: 30, other: 300 };
 /** A line of this many characters takes about three rows of the page. */
 const LINE_LENGTH = 240;
 
-const ANY_KEY = new RegExp(String.raw`${OWN_PREFIX}|\b${PLAIN_KEY}\b`);
+const BARE_KEY = new RegExp(String.raw`\b${PLAIN_KEY}\b`);
+
+const namesAnyKey = (text: string, prefix: string): boolean =>
+  text.includes(prefix) || BARE_KEY.test(text);
 
 export interface TraceSource extends RecordedActivity {
   readonly history: History;
@@ -180,7 +183,8 @@ function listDistinctiveValues(
       )!;
       const pattern = matchNames(null, [text]);
       const isAmbiguous = logs.some(
-        (line) => line.time < invokedTime && pattern.test(line.text) && !ANY_KEY.test(line.text),
+        (line) =>
+          line.time < invokedTime && pattern.test(line.text) && !namesAnyKey(line.text, OWN_PREFIX),
       );
       return isAmbiguous ? [] : text;
     }),
@@ -200,7 +204,7 @@ function chooseLogLines(
     values,
     walk,
   }: Pick<Trace, "key" | "values"> & { walk: { from: number; to: number } | null },
-  { history, logs }: TraceSource,
+  { history, logs, keyPrefix }: TraceSource,
 ): Pick<Trace, "lines" | "omitted"> {
   const start =
     (walk?.from ?? Math.min(...operations.map(({ invokedTime }) => invokedTime))) - MARGIN;
@@ -220,7 +224,8 @@ function chooseLogLines(
   const keyPattern = matchNames(key, []);
   const valuePattern = matchNames(null, values);
   const isNamed = ({ text }: LogLine): boolean =>
-    keyPattern.test(text) || (valuePattern.test(text) && (key === null || !ANY_KEY.test(text)));
+    keyPattern.test(text) ||
+    (valuePattern.test(text) && (key === null || !namesAnyKey(text, keyPrefix)));
   const replicated = logs.filter(
     ({ after, text }) => after > end && after <= end + MARGIN && keyPattern.test(text),
   );

@@ -32,7 +32,6 @@ const FILES = {
   "imported.mjs": "export default (record) => record;",
   "map.ts": 'export { default } from "./typed.ts";',
   "typed.ts": "export default (record: object) => record;",
-  "failures.jsonl": "",
   "store.mjs": "process.exit(1);",
   "kvtest.config.yaml": `database:
   name: store

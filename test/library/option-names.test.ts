@@ -45,6 +45,7 @@ test("kvtest run has the options of a test and of runTest", () => {
   expectSameNames(runCommand(), { ...own, ...shared }, [
     "db",
     "like",
+    "shard",
     "open",
     "verbose",
     "json",
@@ -65,7 +66,15 @@ test("kvtest ci has the options of runSuite", () => {
     signal: false,
     observer: false,
   };
-  expectSameNames(ciCommand(), library, ["list", "junit", "verbose", "json", "quiet"]);
+  expectSameNames(ciCommand(), library, [
+    "list",
+    "junit",
+    "html",
+    "merge",
+    "verbose",
+    "json",
+    "quiet",
+  ]);
 });
 
 test("kvtest check has the options of checkHistory", () => {

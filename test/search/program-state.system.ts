@@ -47,7 +47,7 @@ describe.each(["a repository", "a plain directory"])("in %s", (where) => {
 
   test("output files, and the build of another machine, do not", () => {
     const before = read();
-    for (const file of ["campaign.log", "campaign.html", "failures.jsonl"]) {
+    for (const file of ["campaign.log", "campaign.html", "results.jsonl"]) {
       writeFileSync(file, "1");
     }
     expect([compareProgramStates(before, read()), findChangeSince(before)]).toEqual([null, null]);
