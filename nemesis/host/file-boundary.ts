@@ -79,6 +79,7 @@ type MountLine = readonly [source: string, target: string, type: string, options
  *
  * A mount that another one covers stays writable, but cannot be reached. So the script tests the
  * path. That test leaves out devices, pipes and sockets, which can be written on any mount.
+ * A mount may arrive from outside meanwhile, such as the disk of another node after a power failure.
  */
 const ENTER = `
 folder=$1
@@ -88,6 +89,7 @@ while read -r _ _ _ _ path options rest; do
   case $options:$path:$rest in ro* | *:/proc/* | *"- proc "*) continue ;; esac
   path=$(printf %b "$path")
   [ -f "$path" ] || [ -d "$path" ] || continue
+  [ ! -w "$path" ] || mount -n -o remount,bind,ro "$path" 2>/dev/null || true
   [ ! -w "$path" ] || { echo "kvtest: cannot make $path read-only" >&2; exit 1; }
 done </proc/self/mountinfo
 while [ "$1" != -- ]; do mount -n --rbind "$1" "$1"; mount -n -o remount,bind,rw "$1"; shift; done
