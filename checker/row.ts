@@ -11,6 +11,8 @@ export const rowSchema = z.object({
   total: z.optional(z.int()),
   /** How many of `count` are among those operations. */
   among: z.optional(z.int()),
+  /** The time that the detail names. Of several runs, the one with the longest is shown. */
+  ms: z.optional(z.number()),
 });
 
 /** The figures and words of a row of the scorecard. */

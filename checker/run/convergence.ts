@@ -233,7 +233,7 @@ const compareStates = (
     checker: "converges",
     status,
     properties: [hasDumps ? "converges" : READS_AGREE],
-    row: detail === undefined ? undefined : { detail },
+    row: detail === undefined ? undefined : { detail, ms: comparison.agreement.afterMs ?? 0 },
     because: describe[status](comparison),
     witness: status === "invalid" ? collectWitness(comparison) : [],
     details: detailsOf(comparison),

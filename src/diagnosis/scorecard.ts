@@ -132,7 +132,9 @@ export function joinScores(name: string, scorecards: readonly Scorecard[]): Scor
   const rows = scorecards.map(
     (scorecard) => scorecard.find((row) => row.name === name) ?? unmeasured,
   );
-  const [worst = unmeasured] = rows.toSorted((a, b) => SEVERITY[b.status] - SEVERITY[a.status]);
+  const [worst = unmeasured] = rows.toSorted(
+    (a, b) => SEVERITY[b.status] - SEVERITY[a.status] || (b.ms ?? 0) - (a.ms ?? 0),
+  );
   const joined = { ...worst, isExpected: rows.some(({ isExpected }) => isExpected) };
   if (rows.length === 1 || worst.count === undefined) return joined;
 
