@@ -1,9 +1,9 @@
 /** Identifies the program that a search tests, so that its results are never taken for those of another. */
 
 import { createHash } from "node:crypto";
-import { readdirSync, readFileSync, statSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
 import { hostname } from "node:os";
-import { join, relative } from "node:path";
+import { join, relative, resolve } from "node:path";
 import { execaSync } from "execa";
 import * as z from "zod";
 import type { ConfiguredDatabase } from "../core/database.js";
@@ -24,6 +24,8 @@ export const programStateSchema = z.object({
    */
   programs: digests,
   host: z.string(),
+  /** The working directory on that host. */
+  folder: z.string(),
 });
 export type ProgramState = Readonly<z.output<typeof programStateSchema>>;
 
@@ -38,9 +40,9 @@ export function readProgramState(
   databases: readonly Pick<ConfiguredDatabase, "listFiles">[],
   suite: string,
 ): ProgramState {
-  const commit = git("rev-parse", "HEAD");
+  const commit = git(".", "rev-parse", "HEAD");
   const list = (...args: readonly string[]): readonly string[] =>
-    git(...args)
+    git(".", ...args)
       ?.split("\0")
       .filter(Boolean) ?? [];
 
@@ -57,14 +59,20 @@ export function readProgramState(
   };
   const sources = [
     ...(isFile(suite) ? [relative(".", suite)] : []),
-    ...(commit === null ? [] : listChangedFiles()),
+    ...(commit === null ? [] : listChangedFiles(".")),
     ...uncommitted.filter(isSource),
   ];
 
   const programs = databases.flatMap((database) => database.listFiles?.() ?? []).filter(isFile);
   const digestAll = (files: readonly string[]) =>
     Object.fromEntries(files.toSorted().map((file) => [file, digest(file)]));
-  return { commit, sources: digestAll(sources), programs: digestAll(programs), host: hostname() };
+  return {
+    commit,
+    sources: digestAll(sources),
+    programs: digestAll(programs),
+    host: hostname(),
+    folder: process.cwd(),
+  };
 }
 
 /** How two states differ, in words; null: they are the same program. */
@@ -78,37 +86,43 @@ export function compareProgramStates(a: ProgramState, b: ProgramState): string |
 }
 
 /**
- * Says how the working directory differs from a recorded state, or returns null if it does not.
- * Recorded files that are missing here do not count as changed.
+ * Says how the program differs from a recorded state, or returns null if it does not. It is looked for
+ * where it was tested. Elsewhere the working directory may have only some of its files, or none.
  */
 export function findChangeSince(state: ProgramState): string | null {
-  const commit = git("rev-parse", "HEAD");
-  const files = Object.entries({
-    ...state.sources,
-    ...(state.host === hostname() ? state.programs : {}),
-  });
+  const isOnHost = state.host === hostname();
+  const isInPlace = isOnHost && existsSync(state.folder);
+  const folder = isInPlace ? state.folder : ".";
+
+  const files = Object.entries({ ...state.sources, ...(isOnHost ? state.programs : {}) });
   for (const [file, recorded] of files) {
-    const current = digest(file);
-    if (current !== recorded && current !== MISSING) return `${file} has changed`;
+    const current = digest(resolve(folder, file));
+    const mayBeMissing = !isInPlace || !Object.hasOwn(state.sources, file);
+    if (current !== recorded && !(current === MISSING && mayBeMissing))
+      return `${file} has changed`;
   }
 
+  const commit = git(folder, "rev-parse", "HEAD");
   if (commit === null || state.commit === null) return null;
   if (commit !== state.commit) {
     return `it tested commit ${shortCommit(state.commit)}, and this is ${shortCommit(commit)}`;
   }
-  const edited = listChangedFiles().find((file) => !Object.hasOwn(state.sources, file));
+  const edited = listChangedFiles(folder).find((file) => !Object.hasOwn(state.sources, file));
   return edited === undefined ? null : `${edited} has changed`;
 }
 
 const shortCommit = (commit: string | null): string => commit?.slice(0, 10) ?? "unknown";
 
 /** Tracked files that differ from the commit, except for results and pages. */
-function listChangedFiles(): readonly string[] {
-  const root = git("rev-parse", "--show-cdup") ?? "";
-  const files = git("diff", "-z", "--name-only", "--no-relative", "HEAD")?.split("\0") ?? [];
+function listChangedFiles(folder: string): readonly string[] {
+  const root = git(folder, "rev-parse", "--show-cdup") ?? "";
+  const files =
+    git(folder, "diff", "--no-ext-diff", "-z", "--name-only", "--no-relative", "HEAD")?.split(
+      "\0",
+    ) ?? [];
   return files
     .filter((file) => file !== "" && !/\.(jsonl|html)$/.test(file))
-    .map((file) => relative(".", join(root, file)));
+    .map((file) => relative(folder, join(folder, root, file)));
 }
 
 function listFiles(root: string): readonly string[] {
@@ -132,8 +146,9 @@ const digest = (file: string): string =>
     ? attempt(() => createHash("sha256").update(readFileSync(file)).digest("hex").slice(0, 16))
     : null) ?? MISSING;
 
-const git = (...args: readonly string[]): string | null =>
-  attempt(() => execaSync("git", args).stdout);
+/** The folder may come from a file of results, so its repository must not start a program. */
+const git = (cwd: string, ...args: readonly string[]): string | null =>
+  attempt(() => execaSync("git", ["-c", "core.fsmonitor=", ...args], { cwd }).stdout);
 
 function attempt<T>(act: () => T): T | null {
   try {

@@ -1,5 +1,6 @@
 import { execFileSync } from "node:child_process";
 import { appendFileSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { listProgramFiles } from "../../src/database/choose-programs.js";
 import {
@@ -42,6 +43,20 @@ describe.each(["a repository", "a plain directory"])("in %s", (where) => {
         expect(compareProgramStates(before, read())).toContain(`${file} has changed`);
         expect(findChangeSince(before)).toContain(`${file} has changed`);
       }
+    },
+  );
+
+  test.each(["lib/tracked.py", "lib/new.py"])(
+    "the removal of %s is seen from any folder",
+    (file) => {
+      const before = read();
+      process.chdir(home);
+      const unchanged = findChangeSince(before);
+      rmSync(join(before.folder, file));
+      const changed = findChangeSince(before);
+      process.chdir(before.folder);
+
+      expect([unchanged, changed]).toEqual([null, `${file} has changed`]);
     },
   );
 
