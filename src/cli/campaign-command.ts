@@ -25,7 +25,7 @@ export function campaignCommand(): Command {
     .option("--fail-fast", "stop at the first violation")
     .option(
       "--for <time>",
-      `time limit of each part, such as 30m (default: ${CAMPAIGN_TIME}, unless --runs is given)`,
+      `how long each part searches, such as 30m (default: ${CAMPAIGN_TIME}, unless --runs is given)`,
     )
     .option("--runs <n>", "drawn tests, in all parts together")
     .option("--shard <k/n>", "run part k of n (default: from the scheduler)")
@@ -39,6 +39,7 @@ export function campaignCommand(): Command {
 A campaign is the search of kvtest ci for longer, with drawn clusters, workloads
 and further faults. Options of kvtest run are held fixed. A test of a suite that
 names its trials or faults is repeated with many seeds.
+After --for, only what a pass still lacks goes on.
 If a campaign is stopped, the same command continues it.
 
 Examples:

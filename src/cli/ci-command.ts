@@ -87,6 +87,6 @@ export async function mergeIfAsked(command: Command, suite: string | undefined):
     throw new UsageError("invalid options:", [`${suite}: a suite has no effect with --merge`]);
   }
   const { reportMerged } = await import("./run-ci.js");
-  process.exitCode = reportMerged(flags.merge, flags);
+  process.exitCode = reportMerged(flags.merge, command.name(), flags);
   return true;
 }

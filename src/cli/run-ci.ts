@@ -130,8 +130,8 @@ async function runAndReport(
 }
 
 /** Prints the results of all parts as those of one suite. Returns the exit code. */
-export function reportMerged(paths: readonly string[], flags: CiFlags): number {
-  const { header, results } = mergeParts(paths);
+export function reportMerged(paths: readonly string[], name: string, flags: CiFlags): number {
+  const { header, results } = mergeParts(paths, name);
   for (const output of [flags.junit, flags.html]) requireNoInput(output);
 
   for (const result of flags.json === true ? [] : results) {

@@ -31,7 +31,7 @@ export const ADVICE = {
   "a-checker-failed":
     "Correct the checker, or report the bug if it is one of kvtest. --json prints its stack trace.",
   "a-part-is-missing":
-    "Run the command of each unfinished part again, which continues it. Merge only the parts of one command and one version of the database.",
+    "If a part has not finished, run its command again, which continues it. Remove the folders of other searches and of earlier versions of the database.",
 } as const;
 
 export type NextStep = keyof typeof ADVICE;

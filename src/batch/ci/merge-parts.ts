@@ -1,7 +1,7 @@
 /** Joins the results that the parts of a suite, a campaign or reruns have written. It runs nothing. */
 
 import { existsSync } from "node:fs";
-import { maxBy, range } from "es-toolkit";
+import { maxBy, range, uniqBy } from "es-toolkit";
 import { formatList } from "../../../checker/base/text.js";
 import { quoteArgument } from "../../core/quote-argument.js";
 import { UsageError } from "../../core/usage-error.js";
@@ -20,15 +20,19 @@ import {
 
 /**
  * Returns the results of the tests, followed by an unknown one for each reason why the parts are not
- * the whole search. A violation counts even if its part has not finished.
+ * the whole search. A violation counts even if its part has not finished. `name` is that of the command.
  *
  * @throws UsageError if a path does not exist, or there are no results
  */
-export function mergeParts(paths: readonly string[]) {
-  const command = ["npx kvtest ci --merge", ...paths.map(quoteArgument)].join(" ");
+export function mergeParts(paths: readonly string[], name: string) {
+  const command = [`npx kvtest ${name} --merge`, ...paths.map(quoteArgument)].join(" ");
   const absent = paths.filter((path) => !existsSync(path));
   const dirs = absent.length > 0 ? [] : paths.flatMap(findResultFolders);
-  const files = dirs.map(readSuiteFile).filter((file) => file !== null);
+  const all = dirs.map(readSuiteFile).filter((file) => file !== null);
+  // A copy of a part is no further evidence.
+  const files = uniqBy(all, ({ header, records, results }) =>
+    JSON.stringify([header, records.length, results.length]),
+  );
   const version = readVersionOfKvtest();
   const problems = [
     ...absent.map((path) => `${path}: no such file or directory`),
@@ -42,8 +46,8 @@ export function mergeParts(paths: readonly string[]) {
   if (problems.length > 0) throw new UsageError("cannot merge:", problems);
 
   const { header } = files[0]!;
-  const unreadable = dirs.filter((dir) => !files.some((file) => file.dir === dir));
-  const gaps = [...unreadable.map((dir) => `${dir} has no valid header`), ...listGaps(files)];
+  const unreadable = dirs.filter((dir) => !all.some((file) => file.dir === dir));
+  const gaps = [...unreadable.map((dir) => `${dir} has no valid header`), ...listGaps(all)];
   const results = [
     ...header.tests.flatMap((test) => mergeTest(test, files)),
     ...gaps.map((gap) => describeFailure(gap, "all parts", command, "a-part-is-missing")),

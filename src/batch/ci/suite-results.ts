@@ -190,10 +190,10 @@ export function findDifference(a: SuiteHeader, b: SuiteHeader): string | null {
     isDeepStrictEqual(one, other) ? null : `${what} ${String(one)}, not ${String(other)}`;
   const listNames = ({ tests }: SuiteHeader) => tests.map(({ name }) => name);
   return (
-    (a.program && b.program ? compareProgramStates(a.program, b.program) : null) ??
     differ("kvtest", a.version, b.version) ??
     differ("number of parts", a.part.count, b.part.count) ??
     differ("options", a.options.join(" "), b.options.join(" ")) ??
-    differ("tests", listNames(a), listNames(b))
+    differ("tests", listNames(a), listNames(b)) ??
+    (a.program && b.program ? compareProgramStates(a.program, b.program) : null)
   );
 }
