@@ -72,6 +72,8 @@ export function chooseJob(state: SearchState): Job | null {
     ({ name, share, count }) => share > 0 && (count === undefined || number(name) < count),
   );
   const isOver = leftMs < TRIAL_MIN_MS || timed.length === 0;
+  if (goesOn && hasFailed && isOver) return null;
+
   const isDue = (lack: Lack): boolean => {
     if (hasFailed) return lack.kind === "situation" && lack.tries === 0;
     if (lack.kind === "effect" && lack.effect === SLOW_DISK) return lack.tries === 0;

@@ -102,8 +102,6 @@ interface Cluster {
   /** When that job began. Null while the cluster starts. */
   jobBeganMs: number | null;
   neighbours: number;
-  /** Whether it has left its place to another, because it only waits for its nodes. */
-  isParked: boolean;
 }
 
 class Search {
@@ -163,13 +161,14 @@ class Search {
     });
   }
 
-  /** Stops the clusters that start or wait in vain, and reports the progress. */
+  /** Stops the clusters that start in vain or outlast a failed campaign, and reports the progress. */
   tick(): void {
     const { shares, onProgress } = this.#options;
-    const isDecided = this.#isCampaign && this.#hasViolation && this.#leftMs === 0;
+    const hasFailed = listClusterRecords(this.records).some(({ status }) => status === "invalid");
+    const isDecided = this.#isCampaign && hasFailed && this.#leftMs === 0;
     for (const cluster of this.#clusters) {
       const isUnwanted = cluster.jobBeganMs === null && this.choose(cluster) === null;
-      if (isUnwanted || (isDecided && cluster.isParked)) cluster.stop.abort();
+      if (isUnwanted || isDecided) cluster.stop.abort();
     }
 
     // What a pass could do without is still missing while a cluster tries it once more.
@@ -195,7 +194,6 @@ class Search {
       job,
       jobBeganMs: null,
       neighbours: 0,
-      isParked: false,
     };
     this.#clusters.add(cluster);
     for (const one of this.#clusters) {
@@ -206,10 +204,7 @@ class Search {
     const signal = AbortSignal.any([cluster.stop.signal, slot.signal]);
     const observer: RunObserver = {
       ...completeObserver(this.#options.observer),
-      waiting() {
-        cluster.isParked = true;
-        slot.park();
-      },
+      waiting: slot.park,
       lateness: slot.reportLag,
       violation: (text) => this.#announce(cluster, text),
     };
