@@ -87,3 +87,15 @@ longTest("a part of a suite continues with its first test that has not ended", a
   const merged = await kvtestHere(["ci", "--merge", "moved", "--json"], dir);
   expect(parseResults(merged.stdout)[0]!.attempts[0]!.dir).toMatch(/^moved\//);
 });
+
+longTest("a violation that a killed part had only in a history still fails it", async () => {
+  const dir = project(`tests: [${STALE}]`);
+  const args = ["campaign", "--runs", "1", "--out", "results", "--json"];
+  const [first] = parseResults((await kvtestHere(args, dir)).stdout);
+  const file = join(readResultFiles(join(dir, "results"))[0]!.dir, "results.jsonl");
+  writeFileSync(file, readFileSync(file, "utf8").split(/(?<=\n)/)[0]!);
+
+  const { exitCode, stdout } = await kvtestHere([...args, "--fail-fast"], dir);
+  const { dir: proof, otherDirs } = parseResults(stdout)[0]!.attempts[0]!;
+  expect([exitCode, proof, otherDirs]).toEqual([1, first!.attempts[0]!.dir, []]);
+});

@@ -1,7 +1,7 @@
 /** Runs the tests of a suite one after another and decides their outcomes. */
 
-import { mkdirSync } from "node:fs";
-import { join, relative, resolve } from "node:path";
+import { mkdirSync, readdirSync } from "node:fs";
+import { basename, join, relative, resolve } from "node:path";
 import { ifKnown, type Remark, readRunRecord } from "../../../checker/run/run-record.js";
 import { worstValidity } from "../../../checker/verdict.js";
 import { listSubjects } from "../../config/further-tests.js";
@@ -9,7 +9,7 @@ import { readRecordedTest, restoreRecorded } from "../../config/recorded.js";
 import { withSeed } from "../../config/resolve-test.js";
 import type { SuiteTest } from "../../config/suite.js";
 import { needsLoad } from "../../core/expectation.js";
-import { completeObserver, type RunObserver } from "../../core/observer.js";
+import { completeObserver, type RunObserver, SILENT_OBSERVER } from "../../core/observer.js";
 import type { ResolvedTest } from "../../core/resolved-test.js";
 import { hideInCommand } from "../../core/secrets.js";
 import { UNCOUNTED_MESSAGES } from "../../core/trial.js";
@@ -20,7 +20,7 @@ import type { RunControls } from "../../harness/run-controls.js";
 import { describeRunError } from "../../harness/worker.js";
 import type { FinishedRun } from "../../run/result.js";
 import { judgeSearch, type SearchVerdict } from "../../search/evidence.js";
-import { listClusterRecords } from "../../search/records.js";
+import { type ClusterRecord, listClusterRecords, type SearchRecord } from "../../search/records.js";
 import { runSearch, type SearchOptions, SHRINKING_SHARE } from "../../search/search.js";
 import { type DrawnTests, joinShares } from "../../search/subjects.js";
 import { joinClusters, joinReasons, joinRuns, summarizeRun } from "../../search/summary.js";
@@ -37,7 +37,7 @@ import {
   shouldRetry,
   type TestResult,
 } from "./policy.js";
-import type { SuiteFile, TestRecord } from "./suite-results.js";
+import type { SuiteFile } from "./suite-results.js";
 
 interface SuiteObserver {
   begin(test: SuiteTest, index: number, attempt: number): void;
@@ -64,7 +64,7 @@ export interface RunTestsOptions extends Pick<SearchOptions, "jobs" | "forMs" | 
   readonly file: string;
   readonly isCampaign: boolean;
   /** What an earlier process has recorded of these tests. */
-  readonly earlier: Pick<SuiteFile, "results" | "open"> | null;
+  readonly earlier: Pick<SuiteFile, "results" | "records" | "open"> | null;
   /** Adds a line to the file of results. */
   readonly append: (line: object) => void;
   /** Whether a run ends at its first violation, and the suite at its first failed test. */
@@ -100,11 +100,11 @@ async function runInTurn(runner: Runner, options: RunTestsOptions): Promise<read
     }
 
     // Only the first test that has not ended can have records.
-    const open = results.length === options.earlier?.results.length ? options.earlier.open : [];
+    const isContinued = results.length === options.earlier?.results.length;
     const attempts: Attempt[] = [];
     while (!options.signal.aborted) {
       options.observer.begin(test, index, attempts.length + 1);
-      const input = { ...selected, runner, failoversMs, open, earlier: attempts.length };
+      const input = { ...selected, runner, failoversMs, isContinued, earlier: attempts.length };
       attempts.push(await runAttempt(input, options));
       if (!shouldRetry(test, attempts)) break;
     }
@@ -178,8 +178,8 @@ async function shrinkWalk(
 
 interface AttemptInput extends SelectedTest {
   readonly runner: Runner;
-  /** What an earlier process has recorded of this test. */
-  readonly open: readonly TestRecord[];
+  /** Whether an earlier process may have begun this test. */
+  readonly isContinued: boolean;
   /** The number of previous attempts. */
   readonly earlier: number;
   /** The failovers that tests with a written walk have measured, by the index of the test. */
@@ -235,7 +235,7 @@ type RunCluster = (test: ResolvedTest, controls?: RunControls) => Promise<Finish
  * @throws Error if it is undecided because a cluster has failed
  */
 async function search(input: AttemptInput, run: RunCluster, options: RunTestsOptions) {
-  const { test, seed, drawn, open } = input;
+  const { test, seed, drawn, isContinued } = input;
   const { resolved, expected } = test;
   const { subjects, untested } = resolved.test.nemesis.search
     ? listSubjects(resolved)
@@ -246,19 +246,25 @@ async function search(input: AttemptInput, run: RunCluster, options: RunTestsOpt
   const out = join(options.dir, CLUSTERS_DIR);
   mkdirSync(out, { recursive: true });
 
+  const onRecord = (record: SearchRecord): void =>
+    options.append({ test: test.name, seed, ...record });
+  const { open = [], records: recorded = [] } = (isContinued && options.earlier) || {};
+  const proofs = isContinued ? await findLostProofs(out, recorded) : [];
+  proofs.forEach(onRecord);
+
   // Limits on latency would be missed beside other clusters.
   const hasLoadLimits = resolved.test.limits?.some(needsLoad) === true;
   const records = await runSearch({
     ...options,
     shares,
     out,
-    earlier: open.filter((record) => record.seed === seed),
+    earlier: [...open.filter((record) => record.seed === seed), ...proofs],
     jobs: await limitJobs(resolved, options.jobs ?? (hasLoadLimits ? 1 : null)),
     isAttached: resolved.test.database.isAttached === true,
     failFast: options.failFast || expected === "invalid",
     observer: options.runObserver,
     runCluster: (subject, controls) => run(subject, { ...controls, out }),
-    onRecord: (record) => options.append({ test: test.name, seed, ...record }),
+    onRecord,
   });
 
   const verdict = judgeSearch(shares, records);
@@ -286,6 +292,34 @@ async function search(input: AttemptInput, run: RunCluster, options: RunTestsOpt
   const more = [...remarks, ...uncounted].map(({ what, why }) => ({ what: [what], why }));
   const outline = { ...joined.outline, untested: [...joined.outline.untested, ...more] };
   return { ...joined, status: verdict.status, because, outline };
+}
+
+/** A killed process may have recorded a violation in a history, and not yet in its results. */
+async function findLostProofs(out: string, records: readonly SearchRecord[]) {
+  const { judgeFailedRun } = await import("../../check/judge-run.js");
+  const known = listClusterRecords(records).map(({ summary }) => basename(summary?.dir ?? ""));
+  const folders = readdirSync(out, { withFileTypes: true }).filter(
+    (entry) => entry.isDirectory() && !known.includes(entry.name),
+  );
+  const last = records.findLast((record) => record.kind === "cluster");
+  let cluster = records.reduce((count, one) => Math.max(count, one.cluster + 1), 0);
+
+  const proofs: ClusterRecord[] = [];
+  for (const dir of folders.map(({ name }) => join(out, name))) {
+    const judged = await judgeFailedRun(dir, { allowUntested: false, observer: SILENT_OBSERVER });
+    if (judged === null) continue;
+
+    proofs.push({
+      kind: "cluster",
+      cluster: cluster++,
+      status: "invalid",
+      because: judged.verdict.because,
+      neighbours: 0,
+      endedMs: last?.endedMs,
+      summary: summarizeRun({ ...judged, dir, interrupted: true, warnings: [] }),
+    });
+  }
+  return proofs;
 }
 
 /** Whether walks would cut between two messages, if the network could count them. */

@@ -53,7 +53,7 @@ const headerSchema = z.object({
 export type SuiteHeader = Readonly<z.output<typeof headerSchema>>;
 
 /** A record, with the name of its test and the seed of that test's attempt. */
-export type TestRecord = SearchRecord & { readonly test: string; readonly seed: number };
+type TestRecord = SearchRecord & { readonly test: string; readonly seed: number };
 
 type Line =
   | SuiteHeader
