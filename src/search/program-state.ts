@@ -98,12 +98,19 @@ export function findChangeSince(state: ProgramState): string | null {
   for (const [file, recorded] of files) {
     const current = digest(resolve(folder, file));
     const mayBeMissing = !isInPlace || !Object.hasOwn(state.sources, file);
-    if (current !== recorded && !(current === MISSING && mayBeMissing))
+    if (current !== recorded && !(current === MISSING && mayBeMissing)) {
       return `${file} has changed`;
+    }
+  }
+
+  if (state.commit === null) return null;
+  // The folder comes from a file that anyone may have written, and git can start programs there.
+  if (!`${process.cwd()}/`.startsWith(join(resolve(folder), "/"))) {
+    return `they were not compared with their repository; merge them in ${folder}`;
   }
 
   const commit = git(folder, "rev-parse", "HEAD");
-  if (commit === null || state.commit === null) return null;
+  if (commit === null) return null;
   if (commit !== state.commit) {
     return `it tested commit ${shortCommit(state.commit)}, and this is ${shortCommit(commit)}`;
   }
@@ -117,9 +124,7 @@ const shortCommit = (commit: string | null): string => commit?.slice(0, 10) ?? "
 function listChangedFiles(folder: string): readonly string[] {
   const root = git(folder, "rev-parse", "--show-cdup") ?? "";
   const files =
-    git(folder, "diff", "--no-ext-diff", "-z", "--name-only", "--no-relative", "HEAD")?.split(
-      "\0",
-    ) ?? [];
+    git(folder, "diff", "-z", "--name-only", "--no-relative", "HEAD")?.split("\0") ?? [];
   return files
     .filter((file) => file !== "" && !/\.(jsonl|html)$/.test(file))
     .map((file) => relative(folder, join(folder, root, file)));
@@ -146,9 +151,8 @@ const digest = (file: string): string =>
     ? attempt(() => createHash("sha256").update(readFileSync(file)).digest("hex").slice(0, 16))
     : null) ?? MISSING;
 
-/** The folder may come from a file of results, so its repository must not start a program. */
 const git = (cwd: string, ...args: readonly string[]): string | null =>
-  attempt(() => execaSync("git", ["-c", "core.fsmonitor=", ...args], { cwd }).stdout);
+  attempt(() => execaSync("git", args, { cwd }).stdout);
 
 function attempt<T>(act: () => T): T | null {
   try {

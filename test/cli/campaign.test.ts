@@ -67,7 +67,9 @@ test("results pass only if their file is complete and intact, and their suite is
   expect(await judge(whole)).toBe("0 ");
 
   writeFileSync(join(dir, "kvtest.config.yaml"), `tests: [${CALM.replace("3", "5")}]`);
-  expect(await judge(whole)).toBe("2 the results are out of date: kvtest.config.yaml has changed");
+  expect(await judge(whole)).toBe(
+    "2 the results may be out of date: kvtest.config.yaml has changed",
+  );
 });
 
 longTest("a part of a suite continues with its first test that has not ended", async () => {

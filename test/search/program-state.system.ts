@@ -47,10 +47,10 @@ describe.each(["a repository", "a plain directory"])("in %s", (where) => {
   );
 
   test.each(["lib/tracked.py", "lib/new.py"])(
-    "the removal of %s is seen from any folder",
+    "the removal of %s is seen from another folder",
     (file) => {
       const before = read();
-      process.chdir(home);
+      process.chdir("lib");
       const unchanged = findChangeSince(before);
       rmSync(join(before.folder, file));
       const changed = findChangeSince(before);
@@ -59,6 +59,15 @@ describe.each(["a repository", "a plain directory"])("in %s", (where) => {
       expect([unchanged, changed]).toEqual([null, `${file} has changed`]);
     },
   );
+
+  test("a repository is compared only from within", () => {
+    const before = read();
+    process.chdir(home);
+    const change = findChangeSince(before);
+    process.chdir(before.folder);
+
+    expect(change?.includes("not compared") ?? false).toBe(where === "a repository");
+  });
 
   test("output files, and the build of another machine, do not", () => {
     const before = read();

@@ -75,7 +75,7 @@ function listGaps(files: readonly SuiteFile[]): readonly string[] {
       ({ dir, damaged }) => damaged && `line ${damaged} of the results in ${dir} is damaged`,
     ),
     missing.length > 0 && `of ${part.count} parts, these have not finished: ${formatList(named)}`,
-    change && `the results are out of date: ${change}`,
+    change && `the results may be out of date: ${change}`,
   ].filter((gap) => typeof gap === "string");
 }
 
