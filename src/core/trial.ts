@@ -411,7 +411,7 @@ export function findNeeds(trials: readonly Trial[], more = NO_NEEDS): FaultNeeds
   });
 }
 
-export const mergeNeeds = (a: FaultNeeds, b: FaultNeeds): FaultNeeds => ({
+const mergeNeeds = (a: FaultNeeds, b: FaultNeeds): FaultNeeds => ({
   kinds: [...new Set([...a.kinds, ...b.kinds])],
   clients: [...new Set([...a.clients, ...b.clients])],
   distributions: [...new Set([...a.distributions, ...b.distributions])],

@@ -62,7 +62,7 @@ database:
   http: { read: { path: "/kv/{key}" }, write: { path: "/kv/{key}", body: "{value}" } }
   promises: { registers: linearizable }
 run: { nodes: 3, nemesis: [partition, pause], trials: [takeovers] }`);
-  copyFileSync(join(repoRoot, "test/search/split-brain-store.mjs"), join(dir, "store.mjs"));
+  copyFileSync(join(repoRoot, "test/run/split-brain-store.mjs"), join(dir, "store.mjs"));
 
   const { exitCode, attempt } = await runSuite(dir, "--for", "0", "--fail-fast");
   expect(exitCode, attempt.because).toBe(1);
