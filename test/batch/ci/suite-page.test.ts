@@ -57,3 +57,15 @@ test("a page that cannot be written is a warning", () => {
     ]
   `);
 });
+
+test("a violation is told by its details, and any other failure by its reason", () => {
+  const { attempts, ...result } = describeFailure("the reason", "<img>");
+  const failed = { ...attempts[0]!, outcome: "fail", details: ["the details"] } as const;
+  const listTold = (verdict: "valid" | "invalid") =>
+    writePage({
+      results: [{ ...result, outcome: "fail", attempts: [{ ...failed, verdict }] }],
+    }).match(/the (reason|details)/g);
+
+  expect(listTold("invalid")).toEqual(["the details"]);
+  expect(listTold("valid")).toEqual(["the reason", "the details"]);
+});
