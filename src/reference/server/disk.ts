@@ -35,12 +35,11 @@ export function createFaultyDisk(hardwareFile: string, seed: number): Disk {
     const isHit = fault !== null && affectsCall(fault, on, draw);
     if (!isHit) return null;
     hits += 1;
-    fs.writeFileSync(`${hardwareFile}.hits`, String(hits));
+    writeCount(`${hardwareFile}.hits`, hits);
     return fault;
   };
 
-  const recordSynced = (bytes: number): void =>
-    fs.writeFileSync(`${hardwareFile}.synced`, String(bytes));
+  const recordSynced = (bytes: number): void => writeCount(`${hardwareFile}.synced`, bytes);
 
   try {
     hits = Number(fs.readFileSync(`${hardwareFile}.hits`, "utf8"));
@@ -83,6 +82,19 @@ export function createFaultyDisk(hardwareFile: string, seed: number): Disk {
       else setTimeout(() => SYSTEM_DISK.sync(fd, beforeDone, synced), fault.delayMs);
     },
   };
+}
+
+/** The digits of the greatest exact integer. */
+const COUNT_WIDTH = 16;
+
+/** Overwrites a count in place. A file that is first emptied would say 0 after a kill at that moment. */
+function writeCount(file: string, count: number): void {
+  const fd = fs.openSync(file, fs.constants.O_WRONLY | fs.constants.O_CREAT);
+  try {
+    fs.writeSync(fd, String(count).padStart(COUNT_WIDTH), 0);
+  } finally {
+    fs.closeSync(fd);
+  }
 }
 
 const CODES = { full: "ENOSPC", "read-only": "EROFS", errors: "EIO" } as const;
