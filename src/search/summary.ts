@@ -88,18 +88,20 @@ export function joinRuns(all: readonly RunSummary[], deciding: readonly RunSumma
 }
 
 /**
- * Tells the clusters of a search as one run. One of `deciding` must have a summary. Drawn tests promise
+ * Describes the clusters of a search as one run. One of `deciding` must have a summary. Drawn tests promise
  * different things, so those that have passed add only to the counts.
  */
 export function joinClusters(all: readonly ClusterRecord[], deciding: readonly ClusterRecord[]) {
   const listSummaries = (clusters: readonly ClusterRecord[]): readonly RunSummary[] =>
     clusters.flatMap(({ summary }) => summary ?? []);
-  const isTold = ({ whole, status }: ClusterRecord): boolean => !whole || status !== "valid";
-  const told = deciding.some(isTold) ? deciding.filter(isTold) : deciding.slice(0, 1);
+  const needsDetails = ({ whole, status }: ClusterRecord): boolean => !whole || status !== "valid";
+  const described = deciding.some(needsDetails)
+    ? deciding.filter(needsDetails)
+    : deciding.slice(0, 1);
   const counted = all.filter((one) => one.status !== "unknown" || deciding.includes(one));
   const joined = joinRuns(
-    listSummaries(counted.filter((one) => !one.whole || told.includes(one))),
-    listSummaries(told),
+    listSummaries(counted.filter((one) => !one.whole || described.includes(one))),
+    listSummaries(described),
   );
 
   const drawn = all.filter(({ whole }) => whole !== undefined);

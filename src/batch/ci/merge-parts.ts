@@ -79,7 +79,7 @@ function listGaps(files: readonly SuiteFile[]): readonly string[] {
   ].filter((gap) => typeof gap === "string");
 }
 
-/** Each part runs each search, so their clusters are told as one. Other tests run in one part only. */
+/** Each part runs each search, so their clusters are reported together. Other tests run in one part only. */
 function mergeTest(test: SuiteHeader["tests"][number], files: readonly SuiteFile[]): TestResult[] {
   const results = files.flatMap((file) => file.results.filter(({ name }) => name === test.name));
   const clusters = files.flatMap(({ records }) =>

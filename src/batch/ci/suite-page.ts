@@ -158,10 +158,10 @@ function renderEvidence({ name, because, attempts }: TestResult, id: string, pag
     outline?.untested.map(({ what, why }) => `${formatList(what)} (${why})`),
   );
   const ofCluster = otherDirs.length > 0 ? ` of one of the ${otherDirs.length + 1} clusters` : "";
-  // The details tell each violation once, where the reason has that of every cluster.
-  const isTold = outcome === "fail" && verdict === "invalid" && details.length > 0;
+  // The details describe each violation once. The reason would repeat it for every cluster.
+  const hasFindings = outcome === "fail" && verdict === "invalid" && details.length > 0;
   const paragraphs = [
-    ...(isTold ? [] : [isClean ? `It held: ${outline.title}.` : because]),
+    ...(hasFindings ? [] : [isClean ? `It held: ${outline.title}.` : because]),
     ...(outline?.outcomes ? [`${outline.outcomes}.`] : []),
     ...listLogged(attempts),
     ...(untested.size === 0 ? [] : [`Not tested: ${[...untested].join("; ")}.`]),

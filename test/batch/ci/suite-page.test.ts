@@ -58,14 +58,14 @@ test("a page that cannot be written is a warning", () => {
   `);
 });
 
-test("a violation is told by its details, and any other failure by its reason", () => {
+test("the page shows the details of a violation, and also the reason of any other failure", () => {
   const { attempts, ...result } = describeFailure("the reason", "<img>");
   const failed = { ...attempts[0]!, outcome: "fail", details: ["the details"] } as const;
-  const listTold = (verdict: "valid" | "invalid") =>
+  const listShown = (verdict: "valid" | "invalid") =>
     writePage({
       results: [{ ...result, outcome: "fail", attempts: [{ ...failed, verdict }] }],
     }).match(/the (reason|details)/g);
 
-  expect(listTold("invalid")).toEqual(["the details"]);
-  expect(listTold("valid")).toEqual(["the reason", "the details"]);
+  expect(listShown("invalid")).toEqual(["the details"]);
+  expect(listShown("valid")).toEqual(["the reason", "the details"]);
 });
