@@ -83,23 +83,6 @@ const isTolerated = ({ test, database }: FaultTarget, hazard: Hazard): boolean =
   database.tolerance.survives?.includes(hazard) === true &&
   (test.nodes.length > 2 || !["wipe", "file-damage"].includes(hazard));
 
-/** The hazards among the drawn faults of a test that its database does not promise to survive. */
-export const listUnpromised = (resolved: ResolvedTest): readonly Hazard[] =>
-  HAZARDS.filter((hazard) => {
-    const { kind, param = "", values } = HAZARDOUS[hazard];
-    const { faults, params, script } = resolved.test.nemesis;
-    const words: readonly unknown[] | undefined = params?.[param];
-    const isDrawn =
-      faults.includes(kind) &&
-      (words === undefined || values?.some((value) => words.includes(value)));
-    // A database that can replace a member thereby promises to survive a wipe.
-    const isReplaced =
-      hazard === "wipe" && resolved.database.promises.unpromised?.includes(hazard) === false;
-    return (
-      script === undefined && isDrawn === true && !isTolerated(resolved, hazard) && !isReplaced
-    );
-  });
-
 /** Lists the faults that a test can have. */
 export function listPossibleFaults(target: FaultTarget): readonly PossibleFault[] {
   const { database } = target;

@@ -6,7 +6,6 @@ import { summarizeOutcome } from "../../src/batch/shrink/run-outcome.js";
 import { type Setting, toOptions } from "../../src/batch/sweep/settings.js";
 import { loadDatabase, requireDatabase } from "../../src/config/load.js";
 import { withOptions } from "../../src/config/options.js";
-import { listUnpromised } from "../../src/config/possible-faults.js";
 import { requireResolved } from "../../src/config/resolve-test.js";
 import type { ResolvedTest, TestSource } from "../../src/core/resolved-test.js";
 import type { DatabaseDefinition } from "../../src/database/definition.js";
@@ -76,18 +75,24 @@ longTest(
   },
 );
 
-longTest("a fault that is not promised is drawn on request, and known as such", async () => {
+longTest("a fault that is not promised is drawn only on request", async () => {
   const source = await defineStore({ survives: ["power-failure"] });
-  const listFor = (nemesis: string, settings = {}) => {
-    const drawn = drawTest(source, { nemesis, ...settings }, { seed: 1 });
-    return drawn.ok ? listUnpromised(drawn.value.resolved) : drawn.problems;
-  };
-  expect([
-    listFor("kill"),
-    listFor("wipe"),
-    listFor("damage", { "set damage.kinds": "torn" }),
-  ]).toEqual([[], ["wipe"], ["file-damage"]]);
-  expect(drawMany(source, {}, 20).flatMap(listUnpromised)).toEqual([]);
+  const listDamages = (tests: readonly DrawnTest[]) =>
+    new Set(
+      tests
+        .filter((one) => kindsOf([one]).has("damage"))
+        .map(({ test: { nemesis } }) => nemesis.params?.["damage.kinds"]?.join()),
+    );
+  const torn = drawMany(source, { nemesis: "damage", "set damage.kinds": "torn" }, 1);
+  expect(listDamages(torn)).toEqual(new Set(["torn"]));
+  expect(kindsOf(drawMany(source, { nemesis: "wipe" }, 1))).toEqual(new Set(["wipe"]));
+
+  const drawn = drawMany(source, {}, 20);
+  expect(listDamages(drawn)).toEqual(new Set(["lose-unsynced"]));
+  for (const kind of ["wipe", "clock"]) expect([...kindsOf(drawn)]).not.toContain(kind);
+  for (const one of drawn.filter((other) => kindsOf([other]).has("disk"))) {
+    expect(one.test.nemesis.params?.["disk.failures"]).toEqual(["slow"]);
+  }
 });
 
 longTest("deletes are drawn only for the reference store", async () => {
