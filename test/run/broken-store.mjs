@@ -42,7 +42,12 @@ const NOTHING = [0, "", null];
 const isNewer = (a, b) => a[0] > b[0] || (a[0] === b[0] && a[1] > b[1]);
 const lines =
   isRestarted && !has("forgets") ? readFileSync(log, "utf8").split("\n").slice(0, -1) : [];
-for (const line of has("loses-last-writes") ? lines.slice(0, -30) : lines) {
+if (has("loses-last-writes")) {
+  // They must leave the file too, or a later restart would bring them back.
+  lines.splice(-30);
+  writeFileSync(log, lines.map((line) => `${line}\n`).join(""));
+}
+for (const line of lines) {
   const [key, entry] = JSON.parse(line);
   state.set(key, has("corrupts-at-restart") ? [entry[0], entry[1], entry[2] + 1] : entry);
 }
