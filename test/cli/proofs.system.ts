@@ -1,7 +1,7 @@
 /** Nothing that happens after a violation takes it back. */
 
 import { existsSync, readdirSync, readFileSync, realpathSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 import { expect, test } from "vitest";
 import { checkHistory } from "../../checker/index.js";
 import { findFreePorts } from "../../src/cluster/free-ports.js";
@@ -20,15 +20,29 @@ const WIPE = [
 const ENDLESS =
   "tests: [{ name: endless, unknown: retry, retries: 1, run: { nemesis: none, time-limit: 20m } }]";
 
+/** Waits until a history below `runs` has a violation. */
 async function awaitViolation(runs: string): Promise<void> {
-  const file = join(runs, "latest/history.jsonl");
-  const readLines = () =>
-    existsSync(file) ? readFileSync(file, "utf8").replace(/[^\n]*$/, "") : "";
+  const readHistories = (): readonly string[] =>
+    (existsSync(runs) ? readdirSync(runs, { recursive: true, encoding: "utf8" }) : [])
+      .filter((file) => basename(file) === "history.jsonl")
+      .map((file) => readFileSync(join(runs, file), "utf8").replace(/[^\n]*$/, ""));
+  const isInvalid = (text: string): boolean =>
+    text.includes('"ok"') && checkHistory(text).verdict.status === "invalid";
   await until(
-    "the history has a violation",
-    readLines,
-    (text) => text.includes('"ok"') && checkHistory(text).verdict.status === "invalid",
+    "a history has a violation",
+    () => readWhileChanging(readHistories),
+    (texts) => texts.some(isInvalid),
   );
+}
+
+/** A search removes folders while they are listed. They are then read again at the next poll. */
+function readWhileChanging(read: () => readonly string[]): readonly string[] {
+  try {
+    return read();
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === "ENOENT") return [];
+    throw error;
+  }
 }
 
 test("a wipe excuses the data that it destroys, but no earlier violation", async () => {
@@ -52,7 +66,8 @@ test("a run whose process dies after a violation fails its test, and is not retr
   expect(JSON.parse(stdout)).toMatchObject({ results: [{ attempts: [{ verdict: "invalid" }] }] });
 });
 
-test.each(["ci", "campaign kvtest.config.yaml --runs 1"])(
+// Neither command may end by itself, or the signal could come too late.
+test.each(["ci", "campaign kvtest.config.yaml --for 20m"])(
   "kvtest %s keeps the violation of a run that is interrupted",
   async (command) => {
     const dir = createQuirkyProject("ignores-updates", { rest: ENDLESS });
