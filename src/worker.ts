@@ -12,7 +12,6 @@ import { runResolvedTest } from "./harness/run-test.js";
 import {
   type CallerFunctions,
   type JobOutcome,
-  type OfferedControls,
   unpackTest,
   type WorkerFunctions,
   type WorkerJob,
@@ -25,9 +24,9 @@ let guardian: Guardian | undefined;
 const jobs = new Map<number, AbortController>();
 
 const functions: WorkerFunctions = {
-  async run(id, job, offered) {
+  async run(id, job, picksTrials) {
     try {
-      return await work(id, job, offered);
+      return await work(id, job, picksTrials);
     } catch (error) {
       const failure = describeFailure(error);
       return job.sharesWorker === true ? failure : await exitWith(failure);
@@ -57,28 +56,25 @@ process.on("disconnect", () => process.exit());
 /** Runs one job. Then the process exits, unless it can take another job. */
 async function work(
   id: number,
-  { test, options, evaluation, sharesWorker = false }: WorkerJob,
-  { picksTrials, givesWay }: OfferedControls,
+  { test, options, isEvaluated = false, sharesWorker = false }: WorkerJob,
+  picksTrials: boolean,
 ): Promise<JobOutcome> {
   const aborted = new AbortController();
   jobs.set(id, aborted);
   if (sharesWorker) guardian ??= shareGuardian(process.argv[2] ?? "");
 
-  const { signal } = aborted;
-  const observer = forwardEvents(id);
-  const giveWay = (ms: number): Promise<void> => caller.giveWay(id, ms);
-  const control = { signal, observer, giveWay: givesWay ? giveWay : undefined };
+  const control = { signal: aborted.signal, observer: forwardEvents(id) };
 
   const resolved = await unpackTest(test);
 
   let result;
-  if (evaluation === undefined) {
+  if (!isEvaluated) {
     const picking = picksTrials && { pickTrial: await connectSearch(id, test.test.simulated) };
     result = await runResolvedTest(resolved, { ...options, ...control, ...picking });
   } else {
     const { evaluateTest } = await import("./batch/evaluations.js");
     const runOptions = options && { ...options, ...control };
-    result = await evaluateTest(resolved, runOptions, evaluation);
+    result = await evaluateTest(resolved, runOptions);
   }
 
   const takesMore = sharesWorker || test.test.simulated === true;

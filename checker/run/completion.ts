@@ -19,6 +19,7 @@ import {
   type RunRecord,
   readRunRecord,
   readSpared,
+  WALK,
 } from "./run-record.js";
 import { describeFailure, listServiceKinds, listSilentNodes } from "./services.js";
 import type { Reached } from "./situation-count.js";
@@ -137,10 +138,15 @@ export function checkCompletion(
   };
 }
 
-/** Says what the trials were to bring about and did not. Empty if a pass needs nothing more. */
-function explainMissedAim({ requires, failover }: RunRecord, reached: Reached | null): string {
-  if (requires.includes("takeovers") && failover?.state === "blocked") return failover.blocked;
-  return requires.includes("aims") ? describeMissed(listMissed(reached)).slice(0, -1) : "";
+/**
+ * Says what the trials were to bring about and did not. Empty if a pass needs nothing more. A walk only
+ * gives its situation a chance, and its search judges all walks together.
+ */
+function explainMissedAim({ failover }: RunRecord, reached: Reached | null): string {
+  if (failover?.state === "blocked") return failover.blocked;
+
+  const missed = listMissed(reached).filter(({ trials }) => trials.some((name) => name !== WALK));
+  return describeMissed(missed).slice(0, -1);
 }
 
 /**

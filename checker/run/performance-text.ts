@@ -41,7 +41,7 @@ function findDoubt({ trials }: KindFigures): string | null {
 const mayBeLonger = (figures: KindFigures): boolean =>
   figures.isPartial ?? figures.isLowerBound ?? false;
 
-export const FEW_SAMPLES = "too few samples";
+const FEW_SAMPLES = "too few samples";
 /** Explains the mark of `formatLatency`. */
 export const FEW_SAMPLES_NOTE = `* ${FEW_SAMPLES}`;
 

@@ -319,11 +319,6 @@ const runStarted = z.extend(dataCoverage, {
   operations: maybe(z.custom<JsonObject>(isObject)),
   /** Whether the reads after each trial are all that the checker of the workload needs. */
   readsBack: maybe(z.boolean()),
-  /**
-   * What a pass needs besides its checks: that no keys stayed blocked ("takeovers"), and that the
-   * trials reached their situations ("aims"). Whoever joins several runs judges the aims instead.
-   */
-  requires: texts,
   /** Whether kvtest would notice that a node exits. */
   seesExits: flag,
   /** The nodes that the definition names for writes. */

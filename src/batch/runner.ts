@@ -10,9 +10,8 @@ import { explainNoDataDisk } from "../../nemesis/host/data-disk.js";
 import { killChild } from "../../nemesis/host/run-program.js";
 import { Guardian } from "../cluster/guardian.js";
 import { hasOwnCode } from "../config/resolve-test.js";
-import { completeObserver, type Learned, type RunObserver } from "../core/observer.js";
+import { completeObserver, type RunObserver } from "../core/observer.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
-import { UsageError } from "../core/usage-error.js";
 import { keepProof } from "../harness/keep-proof.js";
 import { chooseNetwork, requireResources } from "../harness/requirements.js";
 import type { RunControls } from "../harness/run-controls.js";
@@ -26,15 +25,7 @@ import {
 import { REFERENCE } from "../reference/reference.js";
 import type { FinishedRun } from "../run/result.js";
 import { countCores } from "../search/scheduler.js";
-import {
-  type EndedRun,
-  EVALUATIONS,
-  type EvaluationName,
-  type EvaluationResult,
-  explainBreak,
-  readRun,
-  shortenError,
-} from "./evaluations.js";
+import { type EndedRun, evaluateDirectory } from "./evaluations.js";
 
 export interface RunRequest {
   readonly test: ResolvedTest;
@@ -42,13 +33,8 @@ export interface RunRequest {
   readonly kept: WorkerJob["options"];
   /** Whether the run may share its worker, and needs a report only for a finding. Default: false. */
   readonly isOneOfMany?: boolean;
-  /** Called if the run only waits for its database, and a second cluster would not disturb it. */
-  readonly onWaiting?: () => void;
-  readonly giveWay?: RunControls["giveWay"];
-  /** Receives the progress of this run. Default: the observer of the runner. */
+  /** These get the events of the run in place of the observer of the runner. */
   readonly observer?: Partial<RunObserver>;
-  readonly onLateness?: RunObserver["lateness"];
-  readonly onLearned?: RunObserver["learned"];
 }
 
 interface RunnerOptions {
@@ -112,7 +98,7 @@ export class Runner {
     { signal, observer, pickTrial, ...options }: RunControls,
     isInSearch = false,
   ): Promise<FinishedRun> {
-    // A job without an evaluation returns the result of `runResolvedTest`.
+    // A job that is not evaluated returns the result of `runResolvedTest`.
     const send = (watching: RunObserver) =>
       this.#send(
         test,
@@ -126,63 +112,28 @@ export class Runner {
    * Runs a test in a worker and evaluates it. Never rejects. Resolves with null if the run was
    * interrupted or stopped; nothing is left of it then.
    */
-  async evaluate<Name extends EvaluationName>(
-    {
-      test,
-      kept,
-      isOneOfMany = false,
-      onLearned,
-      onWaiting,
-      onLateness,
-      giveWay,
-      observer: given = this.#options.observer,
-    }: RunRequest,
-    evaluation: Name,
+  async evaluate(
+    { test, kept, isOneOfMany = false, observer: own }: RunRequest,
     stop?: AbortSignal,
-  ): Promise<EndedRun<EvaluationResult<Name>> | null> {
-    const signal =
-      stop === undefined ? this.#options.signal : AbortSignal.any([this.#options.signal, stop]);
+  ): Promise<EndedRun | null> {
+    const signal = AbortSignal.any([this.#options.signal, ...(stop ? [stop] : [])]);
     try {
       signal.throwIfAborted();
       const isAdditional = isOneOfMany && test.test.simulated !== true;
       const sharesWorker = isAdditional && canShareWorker(test);
-      const options = kept && { ...kept, isAdditional };
+      const job = { options: kept && { ...kept, isAdditional }, sharesWorker, isEvaluated: true };
 
-      // A job with an evaluation returns the result of `evaluateTest`.
-      const send = (watching: RunObserver) =>
-        this.#send(
-          test,
-          { options, evaluation, sharesWorker },
-          { signal: stop, observer: watching, giveWay },
-        ) as Promise<EndedRun<EvaluationResult<Name>> | null>;
-      const waiting = onWaiting && (await isPrivate(test)) ? onWaiting : () => undefined;
-      const observer = {
-        ...completeObserver(given),
-        learned: (facts: Learned) => onLearned?.(facts),
-        waiting,
-        lateness: onLateness,
-      };
+      // Such a job returns the result of `evaluateTest`.
+      const send = (observer: RunObserver) =>
+        this.#send(test, job, { signal, observer }) as Promise<EndedRun | null>;
+      const observer = { ...completeObserver(this.#options.observer), ...own };
       const ended = await keepProof(test, { observer }, send);
-      if (ended === null || "result" in ended) return ended;
-
-      // The worker has died after its history had proven a violation.
-      const { dir, verdict } = ended;
-      const run = { ...(await readRun(dir)), verdict };
-      const result = EVALUATIONS[evaluation].evaluate(run) as EvaluationResult<Name>;
-      return {
-        result,
-        error: null,
-        dir,
-        brokeOff: explainBreak(ended),
-      };
+      // Without a result, the worker has died after its history had proven a violation.
+      return ended === null || "result" in ended ? ended : await evaluateDirectory(ended);
     } catch (error) {
       if (signal.aborted) return null;
-      return {
-        result: null,
-        error: shortenError(describeRunError(error)),
-        mistake: error instanceof UsageError ? error : undefined,
-        dir: null,
-      };
+      const text = describeRunError(error).split("\n").slice(0, 3).join(" ").slice(0, 300);
+      return { result: null, error: text, dir: null };
     }
   }
 

@@ -29,7 +29,7 @@ export function describeReruns({ phase, tally, needed, running }: RerunProgress)
 export const relativePath = (path: string): string => relative(process.cwd(), resolve(path)) || ".";
 
 /** Formats a duration in seconds up to 90 s, in minutes up to 90 min, and in hours beyond that. */
-export const formatRoughly = (ms: number): string => {
+const formatRoughly = (ms: number): string => {
   const seconds = Math.ceil(ms / 1000);
   if (seconds < 90) return `${seconds} s`;
   return seconds < 5400 ? `${Math.round(seconds / 60)} min` : `${(seconds / 3600).toFixed(1)} h`;

@@ -117,7 +117,7 @@ function listPaths(
     ".",
     locateTemporary(),
     ...(command.name() === "init" ? command.args : []),
-    ...listFlags("out", "resume", "like"),
+    ...listFlags("out", "like"),
     ...listFlags("junit", "html", "plot").map((file) => dirname(file)),
   ];
   const written = omitNested(outputs.map((path) => resolve(path)));

@@ -123,12 +123,18 @@ export function createPlan(
   input: PlanInput & Pick<ResolvedTest, "test" | "written">,
   problems: string[] = [],
 ): Plan {
+  const plan = choosePlan(input, problems);
+
+  // A walk of a search is repeated with the data that it had.
+  const { search, trials, plainData } = input.test.nemesis;
+  const isPlain = plainData ?? (input.written !== null && search && !trials?.includes("data"));
+  return isPlain ? { ...plan, needs: { ...plan.needs, isPlain } } : plan;
+}
+
+function choosePlan(input: Parameters<typeof createPlan>[0], problems: string[]): Plan {
   const { nemesis, timeLimitMs } = input.test;
   if (input.written !== null) {
-    const plan = createWrittenPlan(input.written.flatMap((trial, i) => listTurns(trial, i, input)));
-    // A walk of a search is repeated with the data that it had.
-    const isPlain = nemesis.search && !nemesis.trials?.includes("data");
-    return isPlain ? { ...plan, needs: { ...plan.needs, isPlain } } : plan;
+    return createWrittenPlan(input.written.flatMap((trial, i) => listTurns(trial, i, input)));
   }
   if (nemesis.search) return createSearchPlan(input, problems);
   if (nemesis.trials ?? nemesis.random) return createStandardPlan(input, problems);

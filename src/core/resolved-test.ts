@@ -40,6 +40,8 @@ export interface TestSource {
   readonly origin: Origin | null;
   /** Set for a test of a suite, which is a search unless it names its trials or its faults. */
   readonly isGate?: true;
+  /** Set if its command expects something under every fault, whatever the database promises. */
+  readonly expectsMore?: true;
   /** Where a relative path to a schedule of faults begins. Default: the working directory. */
   readonly scheduleFolder?: string;
   /** If the database is that of a suite: the fields of that file which this test does not use. */

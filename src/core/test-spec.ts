@@ -180,8 +180,8 @@ const nemesisFields = {
   random: z.literal(true).exactOptional(),
   /** Set if the test is a search on a pool of clusters. `trials` then names its mixes. */
   search: z.literal(true).exactOptional(),
-  /** Set if blocked keys and missed situations are results, as in a sweep, and allow a pass. */
-  mayMissAims: z.literal(true).exactOptional(),
+  /** Set if the trials have no unusual keys and values, as in a sweep. */
+  plainData: z.literal(true).exactOptional(),
   /**
    * The kinds that kvtest left out when it chose the faults, with the reasons. The field is absent
    * if the user chose the kinds.

@@ -195,6 +195,8 @@ const waits = [
      * node itself may have answered, behind a redirect that the client does not report.
      */
     holdMs: milliseconds.exactOptional(),
+    /** If they have, each key is also read, for at most this long. Default: it is not read. */
+    readsWithinMs: milliseconds.exactOptional(),
   }),
   // Every probe key is served, and the roles have their nodes. The trial ends here if that does not
   // happen, or if keys stayed blocked earlier in the trial.
@@ -353,6 +355,13 @@ export interface Plan {
   trials(run: Measured): AsyncGenerator<Trial, readonly Remark[], TrialResult>;
 }
 
+/** What the other nodes did while these were away. */
+export interface ServiceWithout {
+  readonly nodes: readonly string[];
+  /** The kind of request for which some key stayed blocked, or null if none did. */
+  readonly blocked: "read" | "write" | null;
+}
+
 /** What a cluster of a search says about the trial that it has run and read back. */
 export interface TrialReport {
   /** What the faults that took effect did, as `listEffects` names it. */
@@ -361,6 +370,8 @@ export interface TrialReport {
   readonly aim?: Pick<SituationCount, "name" | "count" | "obstacle" | "isRuledOut">;
   /** The failover, if the trial has measured it. */
   readonly failover?: Failover;
+  /** Of a walk that asks how many nodes may be down: what it has found in each outage. */
+  readonly services?: readonly ServiceWithout[];
   /** Whether the trial ran to its end. */
   readonly isWhole: boolean;
   /** Whether the cluster takes no further trial, because it is broken or has done what it can. */

@@ -92,7 +92,7 @@ export class NeedsLinux extends UsageError {
 }
 
 /** @throws NeedsLinux if one of the tests cannot run on this operating system */
-export function requireLinux(tests: readonly ResolvedTest[]): void {
+function requireLinux(tests: readonly ResolvedTest[]): void {
   if (process.platform === "linux") return;
 
   for (const { test } of tests) {

@@ -68,7 +68,6 @@ async function runWithDirectory(
     observer: given,
     command = formatLikeCommand(resolved),
     pickTrial,
-    giveWay,
     ...rest
   } = options;
 
@@ -98,7 +97,7 @@ async function runWithDirectory(
     const worker = new TestWorker({ privateNetwork: programs?.env ?? {}, output: "inherit" });
     const job = { test: packTest(resolved), options: { ...rest, out, command, earlierCommands } };
     // The cast is safe, because the child runs this same function and sends back its result.
-    const result = (await worker.run(job, { signal, observer, pickTrial, giveWay })) as FinishedRun;
+    const result = (await worker.run(job, { signal, observer, pickTrial })) as FinishedRun;
     return { ...result, warnings };
   }
 
@@ -132,7 +131,6 @@ async function runWithDirectory(
         like: canRepeatTrials(resolved) ? formatLikeCommand(resolved) : undefined,
         allowUntested: allowsUntested(resolved),
         observer,
-        giveWay,
         hosts,
         earlierCommands,
         // A cluster of a search takes no trial before it is ready, so its start can be

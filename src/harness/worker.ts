@@ -21,35 +21,29 @@ import { isUsageError, requireValue, UsageError } from "../core/usage-error.js";
 import type { RunControls } from "./run-controls.js";
 
 /** The options of a run that stay with the caller, because another process cannot receive them. */
-export type Controls = Pick<RunControls, "signal" | "observer" | "pickTrial" | "giveWay">;
+export type Controls = Pick<RunControls, "signal" | "observer" | "pickTrial">;
 
 export interface WorkerJob {
   readonly test: ReturnType<typeof packTest>;
   /** The options of the run, or null if it is simulated in memory. */
   readonly options: Omit<RunControls, keyof Controls> | null;
-  /** What is computed from the run and returned. Default: the result of `runResolvedTest`. */
-  readonly evaluation?: string;
+  /** Whether the result is that of `evaluateTest`, and not of `runResolvedTest`. Default: no. */
+  readonly isEvaluated?: boolean;
   /** Whether the worker has other jobs at the same time, and stays until it is closed. Default: no. */
   readonly sharesWorker?: boolean;
 }
 
 /** What a worker can be asked to do. `id` is the number of a job. */
 export interface WorkerFunctions {
-  run(id: number, job: WorkerJob, offered: OfferedControls): Promise<JobOutcome>;
+  run(id: number, job: WorkerJob, picksTrials: boolean): Promise<JobOutcome>;
   abort(id: number): void;
   close(): void;
-}
-
-export interface OfferedControls {
-  readonly picksTrials: boolean;
-  readonly givesWay: boolean;
 }
 
 /** What a worker can ask of the process that has started it. */
 export interface CallerFunctions {
   notify(id: number, name: Exclude<keyof RunObserver, "cluster">, args: readonly unknown[]): void;
   pickTrial(id: number, ended: TrialReport | null): ReturnType<PickTrial>;
-  giveWay(id: number, ms: number): Promise<void>;
   /** The worker is about to exit, and this is the outcome of all jobs that it still has. */
   announceExit(outcome: JobOutcome): void;
 }
@@ -110,7 +104,6 @@ export class TestWorker {
         if (observer) queueMicrotask(() => void Reflect.apply(observer[name], observer, args));
       },
       pickTrial: async (id, ended) => this.#jobs.get(id)?.pickTrial?.(ended) ?? null,
-      giveWay: async (id, ms) => this.#jobs.get(id)?.giveWay?.(ms),
       announceExit: (outcome) => {
         for (const job of this.#jobs.values()) job.outcomeAtExit ??= outcome;
       },
@@ -126,12 +119,11 @@ export class TestWorker {
 
   /** @throws what the run throws, or an Error if the process ends without a result */
   async run(job: WorkerJob, controls: Controls): Promise<unknown> {
-    const { signal, observer, pickTrial, giveWay } = controls;
+    const { signal, observer, pickTrial } = controls;
     const id = ++this.#lastJob;
     const running: RunningJob = { ...controls, observer: completeObserver(observer) };
     this.#jobs.set(id, running);
-    const offered = { picksTrials: pickTrial !== undefined, givesWay: giveWay !== undefined };
-    const answer = this.#rpc.run(id, job, offered);
+    const answer = this.#rpc.run(id, job, pickTrial !== undefined);
 
     // A run in memory has nothing to revert, and does not read its messages.
     const abort = (): void =>

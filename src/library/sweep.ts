@@ -1,15 +1,15 @@
 /** The library's form of `kvtest sweep`. */
 
 import { join } from "node:path";
-import { isUndefined, mapValues, omit, omitBy, pickBy } from "es-toolkit";
+import { isUndefined, mapValues, omit, omitBy, pick, pickBy } from "es-toolkit";
 import { invalidValue } from "../../checker/base/text.js";
 import type { Validity } from "../../checker/verdict.js";
 import type { DrawnKind } from "../../nemesis/schedule/draw-faults.js";
-import type { PreparedSweep } from "../batch/sweep/plan-sweep.js";
-import type { EndedSweep, SweepControls } from "../batch/sweep/run-sweep.js";
-import { type Setting, SWEPT_OPTIONS, toOptions } from "../batch/sweep/settings.js";
+import type { PlannedSweep } from "../batch/sweep/plan-sweep.js";
+import type { SweepControls } from "../batch/sweep/run-sweep.js";
+import { type Setting, SWEEP_FILES, SWEPT_OPTIONS, toOptions } from "../batch/sweep/settings.js";
 import type { SettingSummary } from "../batch/sweep/summary.js";
-import { SWEEP_FILES } from "../batch/sweep/sweep-plan.js";
+import type { SweepReport } from "../batch/sweep/sweep-report.js";
 import { reportUnusedFields } from "../config/load.js";
 import type { CheckedName, DatabaseName, SettingsOf, WorkloadName } from "../config/names.js";
 import { formatOptions, normalizeOptions } from "../config/options.js";
@@ -35,7 +35,7 @@ type SweptOptions<Name extends string> = Omit<
   readonly nodes?: number;
   /** Default: "unique-register" on 50 keys, unless the database has its own. */
   readonly workload?: WorkloadName;
-  /** The kinds of faults. Default: partitions and kills. */
+  /** The kinds of faults. Default: those of a gate. */
   readonly nemesis?: DrawnKind | "all" | "none" | readonly DrawnKind[];
 };
 
@@ -60,22 +60,24 @@ export interface Sweep<Name extends string = DatabaseName> extends SweptOptions<
 
 /** How `runSweep` runs the settings. */
 export interface RunSweepOptions extends CallOptions {
-  /** Runs for each setting. Default: 1, or up to 5 if a simulated median is uncertain. */
+  /** How long the search runs, such as "2m". Default: "1m", or "0s" if simulated. */
+  readonly for?: string;
+  /** How often each setting is measured. Default: 1. */
   readonly runs?: number;
-  /** Runs in parallel. Default: one measures at a time; if simulated, one for each core. */
+  /** The number of clusters of the search. Default: as many as the machine has room for. */
   readonly jobs?: number;
 }
 
 /** A row of the table. Its scores are the sums of all runs of the setting. */
 export interface SettingResult
   extends Scored,
-    Pick<SettingSummary, "name" | "works" | "unknown" | "walks" | "read" | "write"> {
-  /**
-   * Its values from `compare`, by the names of their options or settings. Faults are not among them
-   * if a row joins the runs with different faults.
-   */
+    Pick<
+      SettingSummary,
+      "name" | "status" | "because" | "staleShare" | "read" | "write" | "survives"
+    > {
+  /** Its values from `compare`, by the names of their options or settings. */
   readonly values: { readonly [name: string]: unknown };
-  /** Its run directories, for `inspectRun`. Of simulated runs, only some with a violation have one. */
+  /** Its run directories, for `inspectRun`. Of the runs that ended alike, only a few are kept. */
   readonly dirs: readonly string[];
 }
 
@@ -96,7 +98,7 @@ export interface SweepResult {
   readonly isGuaranteed: boolean;
   /** Whether the signal stopped the sweep. */
   readonly interrupted: boolean;
-  /** The folder of the sweep, which `kvtest sweep --resume` can continue. */
+  /** The folder of the sweep. If it was interrupted, the same call continues it. */
   readonly dir: string;
   /** The path of the page with the table and the charts. */
   readonly page: string;
@@ -105,8 +107,8 @@ export interface SweepResult {
 }
 
 /**
- * Compares settings, as `kvtest sweep` does. One run measures each setting under faults, and another
- * tries to refute it with walks. A real setting takes a minute or two. Resolves for every verdict.
+ * Compares settings, as `kvtest sweep` does. It measures each setting for a few seconds, and then
+ * runs one search over all of them. Resolves for every verdict.
  *
  * @example
  * const { settings } = await runSweep({ database: "redis", compare: { set: { wait: [0, 2] } } });
@@ -117,48 +119,36 @@ export function runSweep<Name extends string = DatabaseName>(
   sweep: Sweep<Name>,
   options?: RunSweepOptions,
 ): Promise<SweepResult>;
-/** @internal The command line has planned the sweep or resumes it, and prints its whole table. */
+/** @internal The command line has planned the sweep, and prints its whole table. */
 export function runSweep(
-  prepared: PreparedSweep,
+  plan: PlannedSweep,
   options: RunSweepOptions,
   controls: Partial<SweepControls>,
-): Promise<SweepResult & EndedSweep>;
+): Promise<SweepResult & { readonly report: SweepReport }>;
 export async function runSweep(
-  sweep: Sweep<string> | PreparedSweep,
+  sweep: Sweep<string> | PlannedSweep,
   options: RunSweepOptions = {},
   controls?: Partial<SweepControls>,
 ): Promise<SweepResult> {
   requireObject(sweep);
-  const { out = "runs", signal = new AbortController().signal, jobs = null } = options;
+  const { out = "runs", signal = new AbortController().signal } = options;
   const { observer, warnings } = collectWarnings(options.observer);
-  const { prepared, compared = {} } =
-    "mayRepeat" in sweep
-      ? { prepared: sweep }
-      : await prepareSweep(sweep, options, observer.warning);
+  const { plan, compared = {} } =
+    "databases" in sweep ? { plan: sweep } : await prepareSweep(sweep, options, observer.warning);
 
   // Every file with a definition imports the library, and most need no sweeps.
-  const { runPreparedSweep } = await import("../batch/sweep/run-sweep.js");
-  const ended = await runPreparedSweep(prepared, {
-    out,
-    signal,
-    jobs,
-    log: completeObserver(options.observer).note,
-    warn: observer.warning,
-    onNote: observer.note,
-    follow: () => ({ observer }),
-    ...controls,
-  });
+  const { runPlannedSweep } = await import("../batch/sweep/run-sweep.js");
+  const { dir, report } = await runPlannedSweep(plan, { out, signal, observer, ...controls });
 
-  const { dir, report } = ended;
-  const { status, title, sentences, setting, unproven } = report.recommendation;
-  const settings = report.settings.map((row) => describeSetting(row, compared, dir));
+  const { status, title, sentences, setting, isGuaranteed } = report.recommendation;
+  const settings = report.settings.map((row) => describeSetting(row, compared));
   return {
-    ...(controls && ended),
+    ...(controls && { report }),
     status,
     because: [title, ...sentences].join("\n"),
     settings,
-    recommended: status === "valid" ? settings[(setting ?? unproven)!]! : null,
-    isGuaranteed: status === "valid" && setting !== null,
+    recommended: status === "valid" ? settings[setting!]! : null,
+    isGuaranteed: status === "valid" && isGuaranteed,
     interrupted: signal.aborted,
     dir,
     page: join(dir, SWEEP_FILES.page),
@@ -171,21 +161,20 @@ async function prepareSweep(
   options: RunSweepOptions,
   warn: (text: string) => void,
 ) {
-  requireKnownOptions(options, ["runs", "jobs"]);
+  requireKnownOptions(options, ["for", "runs", "jobs"]);
   requireUnits(sweep);
   requireUnits({ database: sweep.database, ...sweep.compare });
   const { given, compared } = readSweep(sweep);
 
-  const { planSweep, requireInteger, JOBS_MAX } = await import("../batch/sweep/plan-sweep.js");
-  requireInteger("--jobs", String(options.jobs ?? 1), JOBS_MAX);
-  const flags = { ...given, runs: options.runs?.toString() };
-  const prepared = await planSweep(
-    flags,
+  const { planSweep } = await import("../batch/sweep/plan-sweep.js");
+  const flags = { ...given, for: options.for, runs: options.runs?.toString() };
+  const plan = await planSweep(
+    { ...flags, jobs: options.jobs, out: options.out },
     formatOptions(flags),
     completeObserver(options.observer).note,
   );
-  for (const loaded of prepared.databases.values()) reportUnusedFields(loaded, warn);
-  return { prepared, compared };
+  for (const loaded of plan.databases.values()) reportUnusedFields(loaded, warn);
+  return { plan, compared };
 }
 
 /**
@@ -243,20 +232,11 @@ function readSweep({
   return { given, compared };
 }
 
-function describeSetting(row: SettingSummary, compared: GivenOptions, dir: string): SettingResult {
-  const { name, works, unknown, walks, read, write, properties, folders } = row;
-  return {
-    name,
-    works,
-    unknown,
-    walks,
-    read,
-    write,
-    values: findValues(row.setting, compared),
-    dirs: folders.map((folder) => join(dir, SWEEP_FILES.runs, folder)),
-    ...nameScores(properties),
-  };
-}
+const describeSetting = (row: SettingSummary, compared: GivenOptions): SettingResult => ({
+  ...pick(row, ["name", "status", "because", "staleShare", "read", "write", "survives", "dirs"]),
+  values: findValues(row.setting, compared),
+  ...nameScores(row.properties),
+});
 
 /** Finds the values of a setting, which has them as text, as the program gave them. */
 function findValues(setting: Setting, compared: GivenOptions): Given {

@@ -140,20 +140,32 @@ export const MIXES = {
     },
     effects: () => ["partition", "kill", "pause", "delay"],
   },
-  // Races, reads at a lagging node, writes that are sent twice, and logs that are buffered.
+  // Races, reads at a lagging node, writes that are sent twice or half done, and logs that are buffered.
   busy: {
     share: 2,
     isAllowed: () => true,
-    steps: times(6, {
-      ...BUSY,
-      way: [
-        ...times(4, "lagging" as const),
-        ...times(2, "answering late" as const),
-        ...(["cut off", "killed", "up"] as const),
-      ],
-      away: ["one", "one", "one", "all but one"],
-      restarts: [...times(6, "none" as const), "one", "all"],
-    }),
+    steps: [
+      ...times<Partial<Lists>>(4, {
+        ...BUSY,
+        way: [
+          ...times(3, "lagging" as const),
+          ...times(2, "answering late" as const),
+          ...(["cut off", "killed", "up"] as const),
+        ],
+        away: ["one", "one", "one", "all but one"],
+        restarts: [...times(6, "none" as const), "one", "all"],
+      }),
+      // Writes that fail may stay on one node, and a lag keeps them from spreading.
+      {
+        ...PLAIN,
+        way: ["disconnected", "killed"],
+        away: ["all but one"],
+        absentWrites: [0],
+        until: ["a moment"],
+        reads: [0],
+      },
+      { ...BUSY, way: ["lagging"], restarts: ["none"] },
+    ],
     aim: {
       situation: "all-down",
       steps: [
@@ -269,6 +281,7 @@ function restrict(lists: Lists, input: PlanInput, allowed: Allowed): Lists {
   const { writesUntilSnapshot = Infinity } = input.database.tolerance;
   const allowsAll = (faults: Parameters<typeof listEffects>[0]): boolean =>
     listEffects(faults).every((name) => allowed.faults.includes(name));
+  const canReset = input.database.support.faults.cutModes?.includes("reset") === true;
 
   // A campaign draws settings, which may make snapshots frequent, and has the time for them.
   const mayCompactEarly =
@@ -288,6 +301,7 @@ function restrict(lists: Lists, input: PlanInput, allowed: Allowed): Lists {
     ...lists,
     way: lists.way.filter((name) => {
       const { nodesMin = 2, faults } = WAYS[name];
+      if (name === "disconnected" && !canReset) return false;
       return nodes.length >= nodesMin && allowsAll(faults({ away: [], present: [] }, 0));
     }),
     restarts: lists.restarts.filter((group) => group === "none" || restartAs.length > 0),
@@ -410,7 +424,10 @@ function drawStep(lists: Lists, context: StepContext): Step {
   const behind = until === "read-back" && earlier.find((one) => one.until !== "write")?.away[0];
   let ordered = drawn[0] === earlier.at(-1)?.away[0] ? drawn.toReversed() : drawn;
   if (behind) ordered = [behind, ...drawn.filter((node) => node !== behind)];
-  const away = ordered.slice(0, behind ? 1 : count);
+  // The nodes that come back lag while they catch up.
+  const returning = way === "lagging" && earlier.at(-1)?.way !== way ? earlier.at(-1) : undefined;
+  if (returning) ordered = [...new Set([...returning.away, ...returning.present])];
+  const away = returning?.away ?? ordered.slice(0, behind ? 1 : count);
 
   // An action with an undo may cost its node, so it goes to one that is away anyway.
   const names = actions.filter((name) => allowed.operations.includes(name));
@@ -489,17 +506,44 @@ export function buildTakeovers(input: PlanInput, cast: Cast, isRepeated = false)
   const way = findKey(ways, Boolean);
   if (way === undefined || nodes.length < 2 || !hasFailover) return null;
 
-  const steps = nodes.map((node): Step => {
-    const sides = { away: [node], present: nodes.filter((other) => other !== node) };
-    const counts = {
-      latency: 0,
-      absentWrites: way.endsWith("cut off") ? 8 : 0,
-      messages: 0,
-      reads: 0,
-    };
-    return { ...sides, ...counts, way, restarts: [], until: "takeover" };
-  });
+  const absentWrites = way.endsWith("cut off") ? 8 : 0;
+  const steps = nodes.map((node) =>
+    takeAway([node], nodes, { way, absentWrites, until: "takeover" }),
+  );
   const rest = isRepeated ? [{ ...steps[0]!, way: "up", until: "timers" } as const] : [];
   const walk = buildWalk(input, { holdMs: cast.holdMs, steps: [...rest, ...steps] }, cast);
   return { ...walk, measuresFailover: true, aims: ["all-served"] };
 }
+
+/**
+ * The walk that shows how many nodes may be down. It takes away each group in turn, and ends at the
+ * first without which some key cannot be written. Returns null if no fault takes a node away.
+ */
+export function buildFailures(
+  input: PlanInput,
+  cast: Cast,
+  groups: readonly (readonly string[])[],
+): Trial | null {
+  const { faults } = findAllowed(input);
+  const kinds = { killed: "kill", paused: "pause", "cut off": "partition" };
+  const way = findKey(kinds, (kind) => faults.includes(kind));
+  if (way === undefined || groups.length === 0) return null;
+
+  const rest = { way, absentWrites: 0, until: "reads and writes" } as const;
+  const steps = groups.map((away) => takeAway(away, input.test.nodes, rest));
+  return { ...buildWalk(input, { holdMs: cast.holdMs, steps }, cast), measuresFailover: true };
+}
+
+const takeAway = (
+  away: readonly string[],
+  nodes: readonly string[],
+  rest: Pick<Step, "way" | "absentWrites" | "until">,
+): Step => ({
+  ...rest,
+  away,
+  present: nodes.filter((node) => !away.includes(node)),
+  restarts: [],
+  latency: 0,
+  messages: 0,
+  reads: 0,
+});

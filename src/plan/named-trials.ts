@@ -12,7 +12,6 @@ import { completeGrudge, isolate } from "../../nemesis/schedule/grudge.js";
 import type { Version } from "../../nemesis/system.js";
 import { AIMED_CLIENTS } from "../core/test-spec.js";
 import { type Action, type Trial } from "../core/trial.js";
-import { RECENT_KEYS } from "../workload/single-requests.js";
 import {
   awaitTakeover,
   awaitWrites,
@@ -54,11 +53,6 @@ const SLOW_WRITE_MS = 16;
 const CHECK_BLOCKED_MS = 200;
 /** The latency of slow links, which is within the usual timeouts. */
 const SLOW_LINKS_MS = 50;
-/**
- * The latency to a lagging node, as a share of `Cast.holdMs`. The node is to lag as far as it can
- * without timeouts, and `holdMs` grows with the timeouts of the cluster.
- */
-const LAG_SHARE = 0.08;
 
 const kill = (...who: readonly string[]): Action => injectAfterWrite({ f: "kill", who });
 
@@ -180,9 +174,6 @@ export function measureFailover(
     : trial;
 }
 
-/** The name of the trial that leaves only a minority of the nodes running. */
-export const MAJORITY_LOST = "majority lost";
-
 /** A row of the table below: a kind of fault, and the trials that it gives on a cluster. */
 type Row = readonly [kind: string, list: (cast: Cast) => readonly Trial[]];
 
@@ -229,7 +220,9 @@ export const NAMED_TRIALS: readonly Row[] = [
     "kill",
     (cast) => {
       const actions = [kill(...splitOff(cast, cast.nodes[0]!)[1]), wait(cast.holdMs)];
-      return cast.nodes.length < 3 ? [] : [{ name: MAJORITY_LOST, aims: ["no-majority"], actions }];
+      return cast.nodes.length < 3
+        ? []
+        : [{ name: "majority lost", aims: ["no-majority"], actions }];
     },
   ],
   ["pause", (cast) => takeEachAway(cast, "NODE paused", (node) => inject(pause(node)))],
@@ -330,44 +323,6 @@ export function upgradeEachNode(
     ],
   };
   return mayKill && !againstKillingAll ? addRestart(trial, nodes) : trial;
-}
-
-/** The name of the trials of `listHalfDoneWrites`. */
-export const HALF_DONE_WRITES = "half-done writes";
-
-/**
- * Shows why overlapping quorums are not linearizable (Kleppmann, "Designing Data-Intensive
- * Applications", figure 9-6). Some writes reach only one node. It then returns them, and the others
- * are asked before its slow messages can repair them. Walks hardly ever come upon this order.
- */
-export function listHalfDoneWrites(cast: Cast): readonly Trial[] {
-  const { nodes, holdMs, hasRoles } = cast;
-  const node = nodes[0]!;
-  const others = listOthers(cast, node);
-  const latencyMs = Math.round(LAG_SHARE * holdMs);
-  const requests = { count: RECENT_KEYS, limitMs: holdMs };
-
-  // The messages must be lost. A partition that only holds them would deliver them afterwards.
-  const losses: readonly Fault[] = [
-    { f: "partition", pattern: "by-hand", grudge: isolate(node, nodes), mode: "reset" },
-    { f: "kill", who: others },
-  ];
-  return losses.map((loss) => ({
-    name: HALF_DONE_WRITES,
-    hasRoles: hasRoles || undefined,
-    actions: [
-      { kind: "load", load: { requests: "none" } },
-      inject(loss),
-      { kind: "send", request: "write", to: [node], ...requests },
-      inject({ f: "delay", links: listLinks([node], others), latencyMs }),
-      revert(loss),
-      wait(holdMs),
-      { kind: "send", request: "read", to: [node], ...requests },
-      { kind: "send", request: "read", to: others, ...requests },
-      // If reads are local, only a write gives the slow links something to delay.
-      { kind: "send", request: "write", to: nodes, ...requests },
-    ],
-  }));
 }
 
 const [HOLDER, ASKER] = AIMED_CLIENTS;

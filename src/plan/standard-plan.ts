@@ -44,8 +44,6 @@ import { drawWalk, listMixes, type MixName } from "./mixes.js";
 import {
   actOnEachNode,
   CLIENT_TRIALS,
-  HALF_DONE_WRITES,
-  listHalfDoneWrites,
   listPowerFailures,
   measureFailover,
   NAMED_TRIALS,
@@ -399,11 +397,7 @@ function listScripts(input: PlanInput, cast: Cast): readonly Candidate[] {
       hitsNodes && own === kind ? list(cast) : [],
     );
 
-    // These trials are for sweeps, which ask for them by name.
-    const isAsked = kind === "delay" && nemesis.trials?.includes(HALF_DONE_WRITES) === true;
-    const ofQuorums = isAsked ? listHalfDoneWrites(cast) : [];
-
-    return [...ofClients, ...ofNodes, ...ofQuorums]
+    return [...ofClients, ...ofNodes]
       .filter((trial) => listFaults([trial]).every(({ fault }) => isWanted(input, fault.f)))
       .map((trial, i) => ({
         ...trial,

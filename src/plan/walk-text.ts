@@ -11,6 +11,7 @@ import type { ParseResult } from "../core/test-spec.js";
 
 const WAY_NAMES = [
   "cut off",
+  "disconnected",
   "killed",
   "paused",
   "paused and cut off",
@@ -29,6 +30,7 @@ const SERVED_ENDS = [
   "read",
   "every key",
   "takeover",
+  "reads and writes",
   "many writes",
   "snapshot",
   "unusual values",

@@ -14,6 +14,7 @@ import { LONG_MS } from "../../checker/run/situations.js";
 import { definitionOf, type Fault } from "../../nemesis/fault.js";
 import { drawFaults } from "../../nemesis/schedule/draw-faults.js";
 import { completeGrudge, type Grudge } from "../../nemesis/schedule/grudge.js";
+import type { CutMode } from "../../nemesis/system.js";
 import type { Action, Trial } from "../core/trial.js";
 import type { RequestKind } from "../workload/generator.js";
 import { RECENT_KEYS } from "../workload/single-requests.js";
@@ -45,15 +46,15 @@ interface Way {
   readonly isPartial?: true;
   /** Set if a drawn step ends with a write, whichever end was drawn. */
   readonly needsWrite?: true;
-  /** Set if it is meant to be in effect at the moment of a restart. */
-  readonly precedesRestart?: true;
+  /** Set if it is in effect from the beginning of a busy step, and so at its restart. */
+  readonly comesFirst?: true;
 }
 
-const cut = (grudge: Grudge): Fault => ({
+const cut = (grudge: Grudge, mode: CutMode = "hold"): Fault => ({
   f: "partition",
   pattern: "by-hand",
   grudge,
-  mode: "hold",
+  mode,
 });
 
 const cutBetween = (...sides: readonly (readonly string[])[]): Fault => cut(completeGrudge(sides));
@@ -72,6 +73,10 @@ const SLOW_DISK_MS = 100;
 
 export const WAYS: Record<Step["way"], Way> = {
   "cut off": { faults: ({ away, present }) => [cutBetween(away, present)] },
+  // The messages on their way are lost, whereas a cut only holds them up.
+  disconnected: {
+    faults: ({ away, present }) => [cut(completeGrudge([away, present]), "reset")],
+  },
   killed: { faults: ({ away }) => [{ f: "kill", who: away }] },
   paused: { faults: ({ away }) => [{ f: "pause", who: away }] },
   // The nodes wake up alone, so that they hear from clients before they hear from their peers.
@@ -97,6 +102,7 @@ export const WAYS: Record<Step["way"], Way> = {
     faults: ({ away, present, lagMs }) => [
       delay([...listLinks(away, present), ...listLinks(present, away)], lagMs),
     ],
+    comesFirst: true,
   },
   // What one node passes on is committed, but the answer comes after the timeout.
   "answering late": {
@@ -109,7 +115,7 @@ export const WAYS: Record<Step["way"], Way> = {
       { f: "disk", who: away, failure: { kind: "slow", on: "write", delayMs: SLOW_DISK_MS } },
     ],
     nodesMin: 1,
-    precedesRestart: true,
+    comesFirst: true,
   },
   up: { faults: () => [], nodesMin: 1 },
 };
@@ -176,6 +182,11 @@ export const ENDS: Record<Step["until"], End> = {
   // In a sharded store, one write says nothing about the keys of the absent nodes.
   "every key": { actions: (_, { limitMs }) => [{ kind: "await-takeover", limitMs }] },
   takeover: { actions: (_, { takeoverMs }) => [{ kind: "await-takeover", limitMs: takeoverMs }] },
+  "reads and writes": {
+    actions: (_, { takeoverMs, holdMs }) => [
+      { kind: "await-takeover", limitMs: takeoverMs, readsWithinMs: holdMs },
+    ],
+  },
   // A store that compacts its log early must now send a snapshot. The first requests to the absent
   // nodes have timed out meanwhile, so they get another, which is open when they return.
   "many writes": {
@@ -213,7 +224,8 @@ export const ENDS: Record<Step["until"], End> = {
     needsRegisters: true,
   },
   "a moment": {
-    actions: ({ way, lagMs = 0 }, { holdMs }) => [
+    actions: ({ way, present, lagMs = 0 }, { holdMs }) => [
+      repeat("write-new", present, MOMENT.ms),
       wait(MOMENT.ms + (way === "answering late" ? holdMs : MOMENT.trips * lagMs)),
     ],
   },
@@ -292,7 +304,8 @@ function listActions(steps: readonly Step[], input: PlanInput, cast: Cast): read
   const { nodes } = input.test;
   const { undoable = [] } = input.database.support.faults;
   const { holdMs, failover, writesUntilSnapshot } = cast;
-  const takeoverMs = failover ? cast.limitMs : (input.test.recoveryTimeoutMs ?? FAILOVER_LIMIT_MS);
+  const knownMs = mayFailOver(failover) ? cast.limitMs : holdMs;
+  const takeoverMs = failover ? knownMs : (input.test.recoveryTimeoutMs ?? FAILOVER_LIMIT_MS);
   const toMs = (share: number): number => Math.ceil(share * holdMs);
 
   // A fault can only lose data that exists, so a write and a change come first. A pass needs a
@@ -319,7 +332,7 @@ function listActions(steps: readonly Step[], input: PlanInput, cast: Cast): read
     active = [...wanted.keys()];
   };
 
-  for (const step of steps) {
+  for (const [i, step] of steps.entries()) {
     const way = WAYS[step.way];
     const end = ENDS[step.until];
     const { away, present, action } = step;
@@ -340,9 +353,10 @@ function listActions(steps: readonly Step[], input: PlanInput, cast: Cast): read
     };
     operate("before");
 
+    // On a link, a later delay takes the place of an earlier one. So the slow links come first.
     const delays =
       step.latency === 0 ? [] : [slowLinks({ ...cast, nodes }, nodes, toMs(step.latency))];
-    const faults = [...way.faults(step, holdMs), ...delays];
+    const faults = [...delays, ...way.faults(step, holdMs)];
     const isHalted = faults.some(({ f }) => f === "kill" || f === "pause");
     const who = step.restarts.filter(
       (node) => !isHalted || present.includes(node) || changesVersion(step),
@@ -368,8 +382,9 @@ function listActions(steps: readonly Step[], input: PlanInput, cast: Cast): read
       // A write that was acknowledged too early is lost only if the fault comes at once. So the
       // cluster must serve when the restart comes, and again when the outage does.
       const compete = (): void => void actions.push(repeat("write", nodes, limitMs), COMPETITION);
-      const ongoing = way.precedesRestart ? faults : delays;
+      const ongoing = way.comesFirst ? faults : delays;
       changeTo(ongoing);
+      if (step.way === "lagging") actions.push(...readBothSides(step, limitMs));
       compete();
       if (restart !== null) {
         changeTo([...ongoing, restart], injectAfterWrite);
@@ -407,8 +422,9 @@ function listActions(steps: readonly Step[], input: PlanInput, cast: Cast): read
       });
     }
 
-    // The next takeover is measured from a whole cluster.
-    if (step.until === "takeover") {
+    // The next takeover is measured from a whole cluster, unless these nodes stay away for it.
+    const staysAway = away.every((node) => steps[i + 1]?.away.includes(node));
+    if (step.until === "takeover" || (step.until === "reads and writes" && !staysAway)) {
       actions.push(REVERT_ALL, { kind: "await-recovery" });
       active = [];
     }
@@ -428,6 +444,19 @@ function listActions(steps: readonly Step[], input: PlanInput, cast: Cast): read
     }
   }
   return actions;
+}
+
+/**
+ * Asks the smaller side for the latest write, and then the other. If an outage has left that write with
+ * only some nodes, a read may go back in time before the lagging messages repair that (Kleppmann,
+ * "Designing Data-Intensive Applications", figure 9-6).
+ */
+function readBothSides({ away, present }: Sides, limitMs: number): readonly Action[] {
+  const [few, many] = away.length > present.length ? [present, away] : [away, present];
+  return [
+    repeat("read-sent", few, limitMs),
+    { kind: "send", request: "read-sent", to: many, count: many.length, limitMs },
+  ];
 }
 
 /** The number of the step, from 0, in which the action of a walk at this position is. */

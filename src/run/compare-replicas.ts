@@ -14,7 +14,6 @@ import { sumBy } from "es-toolkit";
 import type { Json } from "../../checker/base/json.js";
 import { checkConvergence } from "../../checker/run/convergence.js";
 import type { FailedService, ReplicaWait } from "../../checker/run/run-record.js";
-import { sleepUntil } from "../../nemesis/timeout.js";
 import { findConvergenceLimit } from "../core/expectation.js";
 import type { WaitState } from "../core/log.js";
 import { PROBE_PREFIX } from "./prober.js";
@@ -121,7 +120,6 @@ export async function compareReplicas(
   // Reading has not repaired the replicas before, and without a dump each look reads the keys anyway.
   let isRepaired = run.hasDiverged === true && replicas.source === "reads";
   let isEndless = false;
-  let lentMs = 0;
   const look = async () => {
     const hasChanged = await comparison.read();
     if (comparison.isAgreed() || (run.hasDiverged && !isWorthWaiting())) return true;
@@ -129,7 +127,7 @@ export async function compareReplicas(
     const limitMs = isWorthWaiting()
       ? PATIENCES_MAX * chooseProgressPatience(run) + chooseRecoveryPatience(run)
       : 0;
-    const ownMs = time.nowMs() - startMs - lentMs;
+    const ownMs = time.nowMs() - startMs;
     isEndless = hasChanged && ownMs > limitMs + PATIENCES_MAX * SHORT_PATIENCE_MS;
     if (hasChanged) {
       actedMs = time.nowMs();
@@ -157,29 +155,13 @@ export async function compareReplicas(
     return Math.max(pauseMs, PAUSE_SHARE * (time.nowMs() - startMs));
   };
 
-  // Once the replicas rest, other runs may have the machine between two looks. The next look may then
-  // be late, which would spoil the measurement for "converges within".
-  let isGivingWay = false;
-  const pause = async (ms: number): Promise<void> => {
-    const beganMs = time.nowMs();
-    const isLong = comparison.hasLookedForProbes && choosePatience() > LOST_AFTER_MS;
-    if (run.giveWay === undefined || !isLong || expectedMs !== null) {
-      await sleepUntil(beganMs + ms, signal, time);
-      return;
-    }
-
-    isGivingWay = true;
-    await run.giveWay(ms);
-    lentMs += time.nowMs() - beganMs - ms;
-  };
-
   // Probes will be needed in the end, and each look until they arrive reads all keys that differ.
   if (run.hasDiverged && replicas.isLast) await comparison.writeProbes();
 
   // An announcement may end the run to save time, and leave its lost writes uncounted. That is of no
-  // use if the run gives way, or if the wait is short and only the reading takes long.
+  // use if the wait is short and only the reading takes long.
   const describeLack = (): string =>
-    isGivingWay || (run.hasDiverged && comparison.hasProbed) ? "" : "the nodes do not agree yet";
+    run.hasDiverged && comparison.hasProbed ? "" : "the nodes do not agree yet";
   const stopAnnouncing = announceWait(run, describeLack, choosePatience);
   const { isDone, waitedMs } = await waitFor(run, {
     what: "the nodes to agree",
@@ -187,7 +169,6 @@ export async function compareReplicas(
     patienceMs: choosePatience,
     look,
     pauseMs: choosePause,
-    pause,
   }).finally(stopAnnouncing);
   if (signal.aborted) return false;
 
@@ -258,10 +239,6 @@ class Comparison {
   /** Whether new writes arrive and the replicas are equal, so that what they lack is lost. */
   get isLoss(): boolean {
     return this.isReplicating && this.differing.length === 0;
-  }
-
-  get hasLookedForProbes(): boolean {
-    return this.isReplicating || this.#probes.length > 1;
   }
 
   get hasProbed(): boolean {

@@ -40,21 +40,32 @@ export async function probeKeys(run: Run, limitMs: () => number): Promise<Probed
  * are still blocked. The clients cannot show that, because they soon leave a key that fails.
  */
 export async function probeLastKeys(run: Run): Promise<void> {
-  const { baseline, history, signal, test, time, tracker } = run;
+  const { baseline, history, test, tracker } = run;
   if (!baseline.canProbeKeys || tracker.timeline.open.length === 0) return;
-
-  const probe = async (kind: OperationKind): Promise<void> => {
-    const startMs = time.nowMs();
-    const { nodes, pending: blocked } = await sendProbes(run, kind, () => test.timeoutMs);
-    if (nodes.length === 0 || signal.aborted || tracker.hasFailed) return;
-    history.record("last-keys", { kind, blocked, ms: Math.floor(time.nowMs() - startMs) });
-  };
 
   // A probe key may not exist yet, and the error that some databases give for that is no outage.
   const kinds = OPERATION_KINDS.filter(
     (kind) => kind === "write" || baseline.failAbsent.length === 0,
   );
-  await Promise.all(kinds.filter((kind) => tracker.servesOnlySome(kind, history.now())).map(probe));
+  const doubted = kinds.filter((kind) => tracker.servesOnlySome(kind, history.now()));
+  await Promise.all(doubted.map((kind) => recordBlockedKeys(run, kind, test.timeoutMs)));
+}
+
+/**
+ * Records the probe keys for which no node that is present serves this kind within `limitMs`. Resolves
+ * with whether there are any.
+ */
+export async function recordBlockedKeys(
+  run: Run,
+  kind: OperationKind,
+  limitMs: number,
+): Promise<boolean> {
+  const { history, signal, time, tracker } = run;
+  const startMs = time.nowMs();
+  const { nodes, pending: blocked } = await sendProbes(run, kind, () => limitMs);
+  if (nodes.length === 0 || signal.aborted || tracker.hasFailed) return false;
+  history.record("last-keys", { kind, blocked, ms: Math.floor(time.nowMs() - startMs) });
+  return blocked.length > 0;
 }
 
 async function sendProbes(

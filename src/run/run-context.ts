@@ -50,8 +50,6 @@ export interface RunInput extends Omit<ResolvedTest, "loaded">, StartedDatabase 
   readonly failover?: Failover;
   /** Likewise, its rate and whether it has a leader. */
   readonly known?: Learned["baseline"];
-  /** See `RunOptions.giveWay`. */
-  readonly giveWay?: (ms: number) => Promise<void>;
   /** Set once the replicas were seen to diverge, so that no later wait can change that verdict. */
   hasDiverged?: boolean;
   /** Where the nodes and the run keep their files, if they have any. */
@@ -266,13 +264,6 @@ function chooseRate({ test, observer }: ConnectedRun, baseline: Baseline): numbe
   return rate;
 }
 
-/**
- * Whether this run can pass only if its trials reach their aims. The clusters of a search are
- * judged together, and trials that are drawn without end promise no situation.
- */
-export const mustReachAims = ({ test: { nemesis }, pickTrial }: RunInput): boolean =>
-  pickTrial === undefined && !nemesis.mayMissAims && !nemesis.random;
-
 function describeRun(run: ConnectedRun, rate: number | null): RunStarted {
   const { test, cluster, clients, workload, data, serving } = run;
   const { concurrency, timeLimitMs, nemesis } = test;
@@ -282,7 +273,6 @@ function describeRun(run: ConnectedRun, rate: number | null): RunStarted {
     writesUntilSnapshot: run.database.tolerance.writesUntilSnapshot ?? WRITES_UNTIL_SNAPSHOT,
     serving,
     optional: listOptional(run),
-    requires: nemesis.mayMissAims ? [] : ["takeovers", ...(mustReachAims(run) ? ["aims"] : [])],
     ...data,
     untested: [...(nemesis.omitted ?? []), ...(data?.untested ?? [])],
     readsBack: workload.readBack !== undefined && workload.final === undefined,

@@ -27,13 +27,6 @@ export interface RunOptions {
   readonly failFast?: boolean;
   /** What earlier clusters of the same database have shown. Default: nothing. */
   readonly learned?: Learned;
-  /** Whether another run has shown that the replicas of this test diverge. Default: no. */
-  readonly hasDiverged?: boolean;
-  /**
-   * Called instead of sleeping while the run waits for replicas that rest. It resolves after `ms` or
-   * later, when the run has the machine to itself again. Default: the run sleeps.
-   */
-  readonly giveWay?: (ms: number) => Promise<void>;
   /** Set for the later clusters of a test, which get a report only if they have found something. */
   readonly isAdditional?: boolean;
   /** When aborted while the nodes start, they are stopped, and the start fails. Default: never. */

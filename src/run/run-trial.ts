@@ -38,7 +38,7 @@ import {
 import type { RequestKind } from "../workload/generator.js";
 import { findFixedLeader, findLeader, noteLeader } from "./find-leader.js";
 import { interpret } from "./interpreter.js";
-import { probeKeys, probeLastKeys } from "./probe-keys.js";
+import { probeKeys, probeLastKeys, recordBlockedKeys } from "./probe-keys.js";
 import { awaitRecovery } from "./recovery.js";
 import type { Run } from "./run-context.js";
 import { TrialFaults } from "./trial-faults.js";
@@ -260,6 +260,9 @@ class ActionInterpreter {
 
     for (const [i, action] of actions.entries()) {
       if (this.#overdue.signal.aborted) return actions.slice(0, i);
+      // Where keys have stayed blocked, the loss of further nodes would measure nothing.
+      const isPointless = this.#hasStalled && this.#trial.measuresFailover;
+      if (isPointless && action.kind === "inject") return actions.slice(0, i);
       if (isWait(action) || action.kind === "repeat") await this.#releaseMessages();
 
       // A trial that was cut short skips its actions up to the next recovery, where it ends.
@@ -357,8 +360,10 @@ class ActionInterpreter {
     const { signal, tracker } = this.#run;
     const mustEnd = (): boolean => this.#hasStalled || signal.aborted || tracker.hasFailed;
 
+    // Blocked keys are the answer of a walk that asks how many nodes may be down.
+    const isAnswered = this.#hasStalled && this.#trial.measuresFailover && !this.#trial.aims;
     if (!mustEnd()) await this.#waitUnderLoad(this.#awaitKeys({ limitMs, isRequired: true }));
-    if (this.#hasStalled) {
+    if (this.#hasStalled && !isAnswered) {
       this.#untested.push({
         what: `some outages of ${this.#trial.name}`,
         why: "writes did not go on in time",
@@ -641,6 +646,7 @@ class ActionInterpreter {
   async #awaitKeys({
     limitMs,
     holdMs,
+    readsWithinMs,
     isRequired,
   }: Omit<ActionOf<"await-takeover">, "kind"> & Pick<ClientWait, "isRequired">): Promise<void> {
     const run = this.#run;
@@ -667,6 +673,9 @@ class ActionInterpreter {
     const { isWalk, measuresFailover } = this.#trial;
     this.#hasStalled ||= keys.blocked.length > 0 && (!isWalk || measuresFailover === true);
 
+    if (readsWithinMs !== undefined && keys.blocked.length === 0) {
+      this.#hasStalled ||= await recordBlockedKeys(run, "read", readsWithinMs);
+    }
     if (holdMs !== undefined && keys.blocked.length === 0 && !timeline.open.some(hasFailedOver)) {
       await sleepUntil(startMs + holdMs, signal, run.time);
     }

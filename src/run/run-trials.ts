@@ -10,17 +10,25 @@
 import { setMaxListeners } from "node:events";
 import { isDeepStrictEqual } from "node:util";
 import { formatDuration, formatList } from "../../checker/base/text.js";
+import { blameMachine } from "../../checker/run/machine.js";
 import { findFailoverMs, hasFailedOver, type Outage } from "../../checker/run/outages.js";
-import { type Failover, ifKnown, mayFailOver, type Remark } from "../../checker/run/run-record.js";
+import {
+  type Failover,
+  ifKnown,
+  mayFailOver,
+  type Remark,
+  readRunRecord,
+} from "../../checker/run/run-record.js";
 import { listSilentNodes } from "../../checker/run/services.js";
 import { countSituations, LONG_MS, listMissed } from "../../checker/run/situations.js";
 import { findStatedFailover } from "../core/database.js";
+import { shorten } from "../core/exchange-text.js";
 import {
   hasUpgrades,
   listEffects,
   listFaults,
   type PickTrial,
-  type Plan,
+  type ServiceWithout,
   type Trial,
   type TrialReport,
 } from "../core/trial.js";
@@ -29,14 +37,7 @@ import { createNumbering } from "../plan/written-plan.js";
 import { measureBaseline } from "./baseline.js";
 import { PROBE_KEYS } from "./prober.js";
 import { readBack, readBackAll } from "./read-back.js";
-import {
-  beginRun,
-  connectClients,
-  mustReachAims,
-  prepareRun,
-  type Run,
-  type RunInput,
-} from "./run-context.js";
+import { beginRun, connectClients, prepareRun, type Run, type RunInput } from "./run-context.js";
 import { runTrial, type TrialOutcome } from "./run-trial.js";
 import { ExitWatch, watchLateness, watchLeader } from "./watches.js";
 
@@ -85,7 +86,7 @@ export async function runTrials(input: RunInput, measure = measureBaseline): Pro
 async function runEachTrial(run: Run): Promise<void> {
   const { plan, baseline, history, tracker, time } = run;
   const done: Trial[] = [];
-  const trials = repeatMissed(run, plan.trials(baseline), done);
+  const trials = plan.trials(baseline);
   const untested: Remark[] = [];
   const startMs = time.nowMs();
 
@@ -97,13 +98,17 @@ async function runEachTrial(run: Run): Promise<void> {
     const isFirstTakeover = needsTakeover(trial) && !done.some(needsTakeover);
     let outcome = await (isFirstTakeover ? tryFirstTakeover : runTrial)(run, trial);
 
-    // A replica may not have been ready to take over, so it gets some time and a second chance.
+    // A situation may be missed by chance, and a replica may not have been ready to take over. So the
+    // trial gets a second chance, and the replica some time.
     const stuck = findBlocked(trial, outcome);
-    if (stuck && outcome.hasRecovered && (await readBack(run, trial))) {
-      run.observer.note(
-        `kvtest: ${describeBlocked(stuck)}, so the trial runs once more. If the database has no failover, "failover: never" in its definition says so.`,
-      );
-      const later = { ...trial, actions: [wait(LONG_MS), ...trial.actions] };
+    const hasMissed = outcome.hasRecovered && (stuck !== undefined || hasMissedAim(run, trial));
+    if (hasMissed && (await readBack(run, trial))) {
+      if (stuck) {
+        run.observer.note(
+          `kvtest: ${describeBlocked(stuck)}, so the trial runs once more. If the database has no failover, "failover: never" in its definition says so.`,
+        );
+      }
+      const later = stuck ? { ...trial, actions: [wait(LONG_MS), ...trial.actions] } : trial;
       outcome = await runTrial(run, createNumbering(`t${done.length + 1}f`)(later));
     }
     done.push({ ...trial, limitMs: undefined, actions: outcome.actions });
@@ -165,6 +170,7 @@ async function runPickedTrials(run: Run, pickTrial: PickTrial): Promise<void> {
       effects: listEffects(outcome.effective),
       aim: countAim(run, trial, outcome),
       failover,
+      ...(trial.measuresFailover && !trial.aims && (await describeServices(run, outcome.outages))),
       isWhole: isRead && !outcome.isCut,
       isLast:
         !isRead ||
@@ -175,6 +181,44 @@ async function runPickedTrials(run: Run, pickTrial: PickTrial): Promise<void> {
     });
   }
   history.record("left-out", { untested, faults: [] });
+}
+
+/** Says what the probes of the outages have found, unless something else may have blocked a key. */
+async function describeServices(
+  run: Run,
+  outages: readonly Outage[],
+): Promise<Pick<TrialReport, "services" | "aim">> {
+  const blocked = outages.find((outage) => describeService(outage)[0]?.blocked);
+  const obstacle = blocked && (await findOtherCause(run, blocked));
+  if (!obstacle) return { services: outages.flatMap(describeService) };
+  return { aim: { name: "every key was tried", count: 0, obstacle } };
+}
+
+/** Why keys may have been blocked in this outage, other than for the nodes that were away. */
+async function findOtherCause(
+  { readHistory, prober, clients }: Run,
+  { to, fromMs, toMs, lastKeys }: Outage,
+): Promise<string | null> {
+  const soFar = readHistory?.();
+  const record = soFar && readRunRecord(soFar);
+  const wait = { index: to, time: 1e6 * toMs, waitedMs: toMs - fromMs };
+  const ofMachine = record ? blameMachine(record, wait) : null;
+  const [key] = lastKeys.find(({ kind }) => kind === "read")?.blocked ?? [];
+  if (ofMachine !== null || key === undefined) return ofMachine;
+
+  // The control: the nodes are back, and the key has not been written since.
+  const answers = await prober!.sendToEach("read", clients.homes, "direct", key);
+  if (answers.some(({ type }) => type === "ok")) return null;
+  return `a key could not be read with all nodes up either: ${shorten(answers[0]!.error ?? "")}`;
+}
+
+/** The list is empty if the probes have not tried every key. */
+function describeService({ nodes, keys, lastKeys }: Outage): readonly ServiceWithout[] {
+  if (keys.blocked.length > 0) return [{ nodes, blocked: "write" }];
+
+  const reads = lastKeys.find(({ kind }) => kind === "read");
+  if (reads === undefined || keys.served.length === 0) return [];
+  return [{ nodes, blocked: reads.blocked.length > 0 ? "read" : null }];
 }
 
 /** How often the cluster has been in the situation at which the trial aims, if there is one. */
@@ -208,22 +252,12 @@ async function tryFirstTakeover(run: Run, trial: Trial): Promise<TrialOutcome> {
   return { ...outcome, actions: trial.actions.slice(0, outcome.actions.length) };
 }
 
-/** A situation may be missed by chance, so its trials get a second turn after all others. */
-async function* repeatMissed(
-  run: Run,
-  trials: ReturnType<Plan["trials"]>,
-  done: readonly Trial[],
-): ReturnType<Plan["trials"]> {
-  const untested = yield* trials;
-
-  const aimed = mustReachAims(run) ? done.filter(({ aims }) => aims !== undefined) : [];
-  const soFar = aimed.length > 0 && run.readHistory?.();
-  const missed = listMissed(soFar ? countSituations(soFar) : null);
-  const renumber = createNumbering(`r${done.length}f`);
-  for (const trial of aimed) {
-    if (missed.some(({ id }) => trial.aims!.some((aim) => aim === id))) yield renumber(trial);
-  }
-  return untested;
+/** Whether a situation at which the trial aims has not come about, although nothing is in its way. */
+function hasMissedAim(run: Run, { aims = [], isWalk }: Trial): boolean {
+  const soFar = aims.length > 0 && !isWalk && run.readHistory?.();
+  return listMissed(soFar ? countSituations(soFar) : null).some(({ id }) =>
+    aims.some((aim) => aim === id),
+  );
 }
 
 /** Finds an outage in which keys stayed blocked, although the trial needs them to be served. */
@@ -242,7 +276,7 @@ function noteFailover(run: Run, trial: Trial, outcome: TrialOutcome): Failover |
   const { history, observer, baseline } = run;
   const times = outages.flatMap(({ keys }) => findFailoverMs(keys) ?? []);
   if (!mayFailOver(baseline.failover)) {
-    if (times.length > 0 && baseline.failover?.state === "never") {
+    if (times.length > 0 && trial.hasRoles && baseline.failover?.state === "never") {
       observer.warning(
         "writes succeeded without the leader, but this test has no trials about elections; state the time of a failover in the definition, such as `failover: 2s`",
       );
@@ -251,7 +285,11 @@ function noteFailover(run: Run, trial: Trial, outcome: TrialOutcome): Failover |
   }
 
   const stuck = findBlocked(trial, outcome);
-  if (stuck === undefined && !trial.measuresFailover) return undefined;
+  // Keys that stay blocked where the trial needs no takeover say nothing about the time of one.
+  const isServed = outages.every(({ keys }) => keys.blocked.length === 0);
+  if (stuck === undefined && !(trial.measuresFailover && (isServed || needsTakeover(trial)))) {
+    return undefined;
+  }
 
   // Without probes, each outage has lasted until a write of the clients succeeded.
   const waitsMs = times.length > 0 ? times : outages.map(({ fromMs, toMs }) => toMs - fromMs);

@@ -299,8 +299,6 @@ async function record(
       refuted,
       failover: options.learned?.failover,
       known: options.learned?.baseline,
-      hasDiverged: options.hasDiverged,
-      giveWay: options.giveWay,
       onTrials: (trials) => saveTrials(dir, trials, observer),
       hasViolation: () => failedEdgeCases.length > 0 || check(1, false),
       readHistory: () => readSoFar(file, history),

@@ -34,8 +34,6 @@ interface Wait extends LoggedWait {
   readonly look: () => Sighting | Promise<Sighting>;
   /** The time between two looks. Default: `DEFAULT_PAUSE_MS`. */
   readonly pauseMs?: () => number;
-  /** Passes that time. Default: it sleeps. */
-  readonly pause?: (ms: number) => Promise<unknown>;
 }
 
 /**
@@ -49,7 +47,6 @@ export async function waitFor(
 ): Promise<Waited> {
   const { time, signal } = run;
   const { patienceMs, look, pauseMs = () => DEFAULT_PAUSE_MS } = wait;
-  const { pause = (ms) => sleepUntil(time.nowMs() + ms, signal, time) } = wait;
   const logEnd = logWait(run, wait);
   let ending: WaitEnding = "stopped";
 
@@ -66,7 +63,7 @@ export async function waitFor(
         else if (!signal.aborted) ending = "gave up";
         return { isDone, waitedMs: Math.round(time.nowMs() - progressMs) };
       }
-      await pause(pauseMs());
+      await sleepUntil(time.nowMs() + pauseMs(), signal, time);
     }
   } finally {
     logEnd(ending);

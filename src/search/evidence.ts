@@ -20,6 +20,8 @@ import {
 export interface SearchShare extends Pick<Share, "name" | "share" | "effects"> {
   /** The name of the test that its trials need. A cluster has only one. */
   readonly subject: string;
+  /** In a sweep, the index of its setting. What one setting shows says nothing about another. */
+  readonly setting?: number;
   /** Set if its jobs are whole tests: how many of them there are. */
   readonly count?: number;
 }

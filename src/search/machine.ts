@@ -117,15 +117,6 @@ export function followMachine(scheduler: Scheduler, following: Following): () =>
   return () => clearInterval(timer);
 }
 
-/** Returns a function that says whether memory and disk suffice for one more than so many clusters. */
-export function watchRoom(dir: string): (clusters: number) => boolean {
-  const freeAtFirst = measureSpace(dir);
-  return (clusters) => {
-    const reading = { slowdown: 1, cores: 1, free: measureSpace(dir), freeAtFirst };
-    return advise(reading, Array<number>(clusters).fill(0)) === "add";
-  };
-}
-
 function measureSlowdown(): number {
   const startMs = performance.now();
   const before = process.cpuUsage();

@@ -34,7 +34,7 @@ const TRIAL_MIN_MS = 2000;
  * What a trial usually takes. One that runs counts for at least this long, so that the clusters which
  * ask at the same moment get different shares. It is also what a change of the subject is taken to cost.
  */
-const USUAL_TRIAL_MS = 10_000;
+export const USUAL_TRIAL_MS = 10_000;
 /**
  * How often something that a pass lacks is tried. The last try waits until the machine is quiet, and
  * is left out if the database itself was in the way.

@@ -3,6 +3,7 @@
  * lines of `results.jsonl`. What runs next and the verdict both follow from them alone.
  */
 
+import type { ByKind, LatencyValue } from "../../checker/run/performance-details.js";
 import type { Outcomes } from "../../checker/run/tested.js";
 import type { Validity } from "../../checker/verdict.js";
 import type { TrialReport } from "../core/trial.js";
@@ -22,6 +23,8 @@ export interface TrialRecord extends Job, Omit<TrialReport, "isLast"> {
   readonly kind: "trial";
   /** The number of its cluster. */
   readonly cluster: number;
+  /** As in `SearchShare`. */
+  readonly setting?: number;
   /** How long it took, with its read-back. */
   readonly tookMs: number;
 }
@@ -29,6 +32,8 @@ export interface TrialRecord extends Job, Omit<TrialReport, "isLast"> {
 export interface ClusterRecord {
   readonly kind: "cluster";
   readonly cluster: number;
+  /** As in `SearchShare`. */
+  readonly setting?: number;
   /** The verdict of its history. It is unknown if the cluster failed without one. */
   readonly status: Validity;
   readonly because: string;
@@ -75,6 +80,20 @@ export interface RunSummary {
   readonly logged: string | null;
   /** Whether the database did not serve again after the faults. */
   readonly hasStalled: boolean;
+  /** In a sweep: the crash or the lack of evidence that the run has, whatever its checks say. */
+  readonly problem?: { readonly status: Validity; readonly because: string };
+  /** In a sweep: its latencies, and whether the machine was too busy to run kvtest on time. */
+  readonly figures?: ByKind<Speed> & { readonly wasBusy: boolean };
+}
+
+/** How fast the reads or the writes were. */
+export interface Speed {
+  readonly p50: LatencyValue;
+  readonly p99: LatencyValue;
+  /** Successful operations per second. */
+  readonly throughput: number;
+  /** The median of each of many short periods, which shows how certain `p50` is. */
+  readonly mediansMs: readonly number[];
 }
 
 export type SearchRecord = TrialRecord | ClusterRecord;

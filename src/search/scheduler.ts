@@ -1,7 +1,4 @@
-/**
- * Runs jobs side by side: the runs of a sweep, the seeds of a campaign, and the clusters that share
- * the trials of a test.
- */
+/** Runs the clusters of a pool side by side. */
 
 import { readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
@@ -40,55 +37,37 @@ export class Scheduler {
    * Runs jobs until none is running and `takeJob` has no more. That function must not throw. If it
    * returns undefined, it is asked again when a job ends.
    *
-   * A job that only waits may call `stepAside`, so that another gets its place. If it then calls
-   * `comeBack`, it gets the next free place, before any new job.
+   * A job that only waits may call `stepAside`, so that another gets its place.
    *
    * @throws the first error of a job. It stops the other jobs, and is thrown when they have ended.
    */
   async run<Job>(
     takeJob: () => Job | undefined,
-    runJob: (job: Job, stepAside: () => void, comeBack: () => Promise<void>) => Promise<void>,
+    runJob: (job: Job, stepAside: () => void) => Promise<void>,
   ): Promise<void> {
     const errors: unknown[] = [];
     let running = 0;
     const occupied = new Set<symbol>();
-    const returning = new Map<symbol, () => void>();
     const occupyPlace = async (job: Job): Promise<void> => {
       const place = Symbol("place");
       const stepAside = (): void => {
         occupied.delete(place);
         this.#wake();
       };
-      let hasEnded = false;
-      const comeBack = (): Promise<void> =>
-        new Promise((resolve) => {
-          if (hasEnded) resolve();
-          else returning.set(place, resolve);
-          this.#wake();
-        });
 
       running++;
       occupied.add(place);
       try {
-        await runJob(job, stepAside, comeBack);
+        await runJob(job, stepAside);
       } catch (error) {
         errors.push(error);
         this.stop();
       }
       running--;
-      hasEnded = true;
-      returning.delete(place);
       stepAside();
     };
 
     for (;;) {
-      for (const [place, resume] of returning) {
-        if (occupied.size >= this.places && !this.signal.aborted) break;
-        returning.delete(place);
-        occupied.add(place);
-        resume();
-      }
-
       const job = occupied.size < this.places && !this.signal.aborted ? takeJob() : undefined;
       if (job !== undefined) void occupyPlace(job);
       else if (running === 0) break;

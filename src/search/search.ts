@@ -1,5 +1,5 @@
 /**
- * The search of a gate or a campaign: a pool of clusters, each of which runs one trial after the other.
+ * The search of a gate, a campaign or a sweep: a pool of clusters, each of which runs one trial after the other.
  *
  * This file only keeps the records and the time. `next-job.ts` decides what runs, and `evidence.ts`
  * what that proves.
@@ -14,8 +14,8 @@ import type { RunControls } from "../harness/run-controls.js";
 import { describeRunError } from "../harness/worker.js";
 import { drawTrial } from "../plan/shares.js";
 import type { FinishedRun } from "../run/result.js";
-import { excuse, judgeSearch, listLacks, nameLack } from "./evidence.js";
-import { chooseJob, isNeeded } from "./next-job.js";
+import { excuse, listLacks, nameLack } from "./evidence.js";
+import { chooseJob, isNeeded, type SearchState } from "./next-job.js";
 import { type PoolOptions, runPool, type Slot } from "./pool.js";
 import {
   type Job,
@@ -46,8 +46,18 @@ export interface SearchOptions extends Pick<PoolOptions<Job>, "jobs" | "out" | "
   readonly isAttached: boolean;
   /** The records of an earlier process, from which this search goes on. */
   readonly earlier: readonly SearchRecord[];
-  /** Runs a test on a new cluster. */
-  readonly runCluster: (test: ResolvedTest, controls: RunControls) => Promise<FinishedRun>;
+  /** Whether the search uses its time after a violation too, except for what shrinking needs. */
+  readonly isCampaign?: boolean;
+  /** Default: `chooseJob`. */
+  readonly choose?: (state: SearchState) => Job | null;
+  /** Default: `summarizeRun`. */
+  readonly summarize?: typeof summarizeRun;
+  /** Runs a test of this share on a new cluster. */
+  readonly runCluster: (
+    test: ResolvedTest,
+    controls: RunControls,
+    share: SubjectShare,
+  ) => Promise<FinishedRun>;
   readonly observer: Partial<RunObserver>;
   readonly onRecord: (record: SearchRecord) => void;
   readonly onProgress: (progress: SearchProgress) => void;
@@ -55,11 +65,11 @@ export interface SearchOptions extends Pick<PoolOptions<Job>, "jobs" | "out" | "
 
 /**
  * Runs a search until its time is over and nothing that a pass lacks can be tried any more. Resolves
- * with its records, for `judgeSearch`.
- *
- * @throws UsageError if a mistake, such as a wrong definition, has left it without a verdict
+ * with its records, for `judgeSearch`, and with the first error that says what the user has got wrong.
  */
-export async function runSearch(options: SearchOptions): Promise<readonly SearchRecord[]> {
+export async function runSearch(
+  options: SearchOptions,
+): Promise<{ readonly records: readonly SearchRecord[]; readonly mistake: UsageError | null }> {
   const search = new Search(options);
   const ticks = setInterval(() => search.tick(), TICK_MS);
   await runPool({
@@ -68,12 +78,7 @@ export async function runSearch(options: SearchOptions): Promise<readonly Search
     take: () => search.choose(null),
     run: (job, slot) => search.runCluster(job, slot),
   }).finally(() => clearInterval(ticks));
-
-  const { records, mistake } = search;
-  const { status, deciding } = judgeSearch(options.shares, records);
-  const isToBlame = deciding.some((one) => one.isMistake) || listTrialRecords(records).length === 0;
-  if (mistake !== null && status === "unknown" && isToBlame) throw mistake;
-  return records;
+  return { records: search.records, mistake: search.mistake };
 }
 
 const TICK_MS = 1000;
@@ -104,6 +109,9 @@ interface Cluster {
   neighbours: number;
 }
 
+const isSimulated = ({ share }: Cluster): boolean =>
+  "resolved" in share && share.resolved.test.simulated === true;
+
 class Search {
   readonly records: SearchRecord[];
   /** The first error that says what the user has got wrong. */
@@ -126,7 +134,7 @@ class Search {
     this.#beganMs = performance.now() - (clusters.at(-1)?.endedMs ?? 0);
     this.#started = options.earlier.reduce((count, one) => Math.max(count, one.cluster + 1), 0);
     this.#hasViolation = clusters.some(({ status }) => status === "invalid");
-    this.#isCampaign = options.shares.some((share) => "draw" in share);
+    this.#isCampaign = options.isCampaign === true;
   }
 
   get #leftMs(): number {
@@ -136,7 +144,7 @@ class Search {
 
   /** The next job of a cluster, or for a new one. */
   choose(cluster: Cluster | null): Job | null {
-    const { shares, failFast, isAttached } = this.#options;
+    const { shares, failFast, isAttached, choose = chooseJob } = this.#options;
     // A database that was already running stays as broken as it is.
     if (this.#hasViolation && (failFast || isAttached)) return null;
 
@@ -144,9 +152,10 @@ class Search {
     const others = [...this.#clusters].filter((one) => one !== cluster);
     // A cluster that is still starting has no claim to its job, if one that is ready can do it.
     const working = others.filter(
-      (one) => one.jobBeganMs !== null || one.share.subject !== cluster?.share.subject,
+      (one) =>
+        one.jobBeganMs !== null || isSimulated(one) || one.share.subject !== cluster?.share.subject,
     );
-    return chooseJob({
+    return choose({
       shares,
       records: this.records,
       running: working.flatMap(({ job, jobBeganMs, startedMs }) =>
@@ -218,13 +227,15 @@ class Search {
       observer.trialEnded = (report) => this.#endTrial(cluster, report);
       // After a violation a real cluster may be broken, so a new one is more useful.
       const endsEarly = failFast || !resolved.test.simulated;
-      running = runCluster(resolved, { ...controls, command, failFast: endsEarly });
+      running = runCluster(resolved, { ...controls, command, failFast: endsEarly }, share);
     } else {
-      // The seed of a cluster draws its requests, and in a simulation its timing.
+      // The seed of a cluster draws its requests. A simulated one has a single job, and what that shows
+      // must not depend on the order in which the clusters start.
       const { resolved } = share;
-      const test = { ...resolved.test, seed: (resolved.test.seed + cluster.number) % 2 ** 32 };
+      const number = resolved.test.simulated ? job.number : cluster.number;
+      const test = { ...resolved.test, seed: (resolved.test.seed + number) % 2 ** 32 };
       const pickTrial: PickTrial = async (ended) => this.#pick(cluster, slot, ended);
-      running = runCluster({ ...resolved, test }, { ...controls, pickTrial });
+      running = runCluster({ ...resolved, test }, { ...controls, pickTrial }, share);
     }
     const outcome = await running.catch((error: unknown) => ({ error }));
 
@@ -241,7 +252,7 @@ class Search {
     const nowMs = performance.now();
     if (ended === null) {
       this.#startMs = nowMs - cluster.startedMs;
-      cluster.job = this.choose(cluster);
+      if (!isSimulated(cluster)) cluster.job = this.choose(cluster);
       if (cluster.job === null) cluster.stop.abort();
     } else {
       this.#endTrial(cluster, ended);
@@ -256,12 +267,13 @@ class Search {
 
     cluster.jobBeganMs = nowMs;
     const { resolved, own } = share;
-    const failover = listTrialRecords(this.records).findLast(
-      (one) => one.failover?.state === "known",
-    )?.failover;
+    const measured = listTrialRecords(this.records).findLast(
+      (one) => one.failover?.state === "known" && one.setting === share.setting,
+    );
+    const failover = isSimulated(cluster) ? undefined : measured?.failover;
     const trial = drawTrial(resolved, own, { ...job, failover });
     // The limit of a simulated trial would be in virtual time.
-    const isWhole = isNeeded(job) || resolved.test.simulated === true;
+    const isWhole = isNeeded(job) || isSimulated(cluster);
     const limitMs = Math.min(AGE_MAX_MS, Math.max(TICK_MS, this.#leftMs));
     return { trial: isWhole ? trial : { ...trial, limitMs }, failover };
   }
@@ -273,7 +285,8 @@ class Search {
     // A whole test aims at no situation, so each of its trials is all that its share asks for.
     const job = { ...cluster.job!, ...("draw" in cluster.share && { isAimed: true }) };
     cluster.jobBeganMs = nowMs;
-    this.#record({ kind: "trial", cluster: cluster.number, ...job, ...report, tookMs });
+    const { setting } = cluster.share;
+    this.#record({ kind: "trial", cluster: cluster.number, setting, ...job, ...report, tookMs });
   }
 
   #endCluster(
@@ -301,6 +314,7 @@ class Search {
     const record = {
       kind: "cluster",
       cluster: number,
+      setting: cluster.share.setting,
       neighbours,
       status,
       whole,
@@ -315,9 +329,12 @@ class Search {
       return;
     }
 
-    const summary = summarizeRun(outcome);
+    const summary = (this.#options.summarize ?? summarizeRun)(outcome);
     const alike = listClusterRecords(this.records).filter(
-      (one) => one.summary?.outline.title === summary.outline.title && one.summary.dir !== null,
+      ({ setting, summary: other }) =>
+        setting === record.setting &&
+        other?.outline.title === summary.outline.title &&
+        other.dir !== null,
     );
     const isKept = alike.length < FOLDERS_MAX || this.#reporter === cluster || summary.logged;
     if (!isKept) rmSync(outcome.dir, { recursive: true, force: true });

@@ -20,7 +20,7 @@ export interface DrawnTests {
   readonly draw: (
     number: number,
     leftMs: number,
-  ) => { readonly resolved: ResolvedTest; readonly command: string };
+  ) => { readonly resolved: ResolvedTest; readonly command?: string };
 }
 
 export type SubjectShare = TrialShare | (SearchShare & DrawnTests);

@@ -28,6 +28,7 @@ export interface Invocation {
  * The single requests of a trial. A workload without such requests sends any read or any write.
  *
  * - read-latest reads what the latest acknowledged write wrote.
+ * - read-sent reads the key of the latest write, whatever became of that write.
  * - read-shared and write-shared go to the key for which clients compete.
  * - read-each reads the keys that were written, one after the other.
  * - write-new, write-unusual and write-large create a key: a plain one, one with an edge case, and
@@ -39,6 +40,7 @@ export interface Invocation {
 export const REQUEST_KINDS = [
   "read",
   "read-latest",
+  "read-sent",
   "read-shared",
   "read-each",
   "write",

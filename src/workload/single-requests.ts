@@ -74,6 +74,8 @@ export function generateSingleRequests(options: Options): Generator {
           return read();
         case "read-latest":
           return read(state.acknowledged.at(-1)?.key);
+        case "read-sent":
+          return read(state.sent.at(-1));
         case "read-shared":
           return read(shared);
         case "read-each":

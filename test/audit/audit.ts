@@ -3,7 +3,7 @@
  * the false statements by kind. To repeat an example, pass its scenario to `observeRun`.
  */
 
-import { auditAvailability, auditSweep } from "./availability.js";
+import { auditAvailability } from "./availability.js";
 import { auditScorecard, auditTable } from "./cells.js";
 import { auditDiagnosis } from "./diagnosis.js";
 import { auditOutages } from "./outages.js";
@@ -16,7 +16,6 @@ const AUDITS = [
   auditScorecard,
   auditTable,
   auditAvailability,
-  auditSweep,
   auditOutages,
   auditDiagnosis,
   auditRenamed,

@@ -90,29 +90,6 @@ export function* auditAvailability(
   }
 }
 
-/** Audits the column `survives` of a sweep that has only this run. */
-export function* auditSweep(truth: Truth, { sweep }: Output): Statements {
-  const byKind = [false, true].map((writes) =>
-    truth.requests.filter(({ isWrite }) => isWrite === writes),
-  );
-  for (const { name, survives } of sweep) {
-    const trials = truth.trials.filter((trial) => [trial.name, trial.family].includes(name));
-    if (survives === true) {
-      // A quorum does not return before its nodes do.
-      const waits = byKind.flatMap(
-        (requests) => listCertainWaits(truth, trials, requests).forQuorum,
-      );
-      const waitMs = Math.max(0, ...waits);
-      yield state("sweep: survives", waitMs - IN_FLIGHT_MS <= OUTAGE_MIN_MS, { name, waitMs });
-    } else if (survives === false) {
-      const isPossible =
-        trials.some((trial) => mayBlockSomeKeys(truth, trial, true)) ||
-        byKind.some((requests) => hasStopped(truth, trials, requests));
-      yield state("sweep: does not survive", isPossible && !keepsQuorums(truth, trials), { name });
-    }
-  }
-}
-
 /** By the documented definition, a shorter wait need not count as an outage. */
 const OUTAGE_MIN_MS = 200;
 /** Nor need a wait of less than this many times the usual latency. */

@@ -62,10 +62,6 @@ const limitsHold =
   (holds: boolean): Forgery =>
   ({ limits }) => ({ limits: limits.map((limit) => ({ ...limit, holds })) });
 
-const survival =
-  (survives: boolean): Forgery =>
-  ({ sweep }) => ({ sweep: sweep.map((trial) => ({ ...trial, survives })) });
-
 const writes =
   (changes: object): Forgery =>
   ({ performance }) => ({
@@ -127,7 +123,7 @@ describeForgeries(
 describeForgeries(
   "some keys have no quorum",
   { options: { ...RING, writeQuorum: 3 }, schedules: ["at 300ms kill n1 for 4s"] },
-  [...HIDDEN_OUTAGE, ["sweep: survives", survival(true)]],
+  HIDDEN_OUTAGE,
 );
 
 describeForgeries(
@@ -135,7 +131,6 @@ describeForgeries(
   { options: { ...RING, writeQuorum: 2 }, schedules: ["at 300ms kill n1 for 2s"] },
   [
     ["table: available, some keys stop", available("writes of some keys stop")],
-    ["sweep: does not survive", survival(false)],
     ["outage: takeover", takeoverByCopy],
     ["availability: longest outage", writes({ longestOutageMs: 10_000 })],
   ],

@@ -6,8 +6,6 @@ import { listOutages } from "../../checker/run/outages.js";
 import { measurePerformance } from "../../checker/run/performance.js";
 import { summarizeAvailability } from "../../checker/run/performance-text.js";
 import { countSituations } from "../../checker/run/situations.js";
-import { measureRun } from "../../src/batch/sweep/figures.js";
-import { compareTrials } from "../../src/batch/sweep/summary.js";
 import { createJudgeOptions } from "../../src/check/judge-options.js";
 import { measureLimit } from "../../src/check/limits.js";
 import { type Limit, parseExpectation } from "../../src/core/expectation.js";
@@ -55,7 +53,6 @@ export function produceOutput({ events, test }: Pick<Truth, "events" | "test">) 
       ...limit,
       holds: measureLimit(parseExpectation(text) as Limit, history, verdict).holds,
     })),
-    sweep: compareTrials([[measureRun({ history, verdict })]])[0]!,
     outages: listOutages(history),
     situations: countSituations(history)?.situations ?? [],
   };

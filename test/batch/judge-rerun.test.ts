@@ -44,6 +44,10 @@ test("each kind of fault must have had an effect", () => {
   );
 });
 
+test("a run without a verdict that lacks only its aim is missed, and never passes", () => {
+  expect(judge({ status: "unknown", lacksOnlyAims: true })).toBe("missed: a reason");
+});
+
 const MISSED = 'missed: In "outages", it never happened that others took over.';
 
 test.each<[string, Partial<SituationCount>, string]>([

@@ -34,7 +34,7 @@ const listWorkers = (): readonly number[] =>
 test("a seed gives the same result regardless of earlier runs of the worker", async () => {
   await withRunner({ label, signal: new AbortController().signal }, async (runner) => {
     const results = [];
-    for (const seed of [1, 2, 1]) results.push(await runner.evaluate(job(seed, "4"), "outcome"));
+    for (const seed of [1, 2, 1]) results.push(await runner.evaluate(job(seed, "4")));
     const [first, other, again] = results.map((reply) => reply?.result ?? reply);
     expect(first).toMatchObject({ status: "invalid", violations: [{ checker: "linearizable" }] });
     expect(again).toEqual(first);
@@ -47,7 +47,7 @@ test("a seed gives the same result regardless of earlier runs of the worker", as
 test("if a worker dies, its run fails, and another worker continues with the next run", async () => {
   const stop = new AbortController();
   await withRunner({ label, signal: stop.signal }, async (runner) => {
-    const lost = runner.evaluate(job(1, "10000"), "outcome");
+    const lost = runner.evaluate(job(1, "10000"));
     const [pid = 0] = await until(
       "a worker has started",
       listWorkers,
@@ -58,13 +58,13 @@ test("if a worker dies, its run fails, and another worker continues with the nex
     expect((await lost)?.error).toMatchInlineSnapshot(
       `"the process of the run ended without a result (SIGKILL)"`,
     );
-    expect(await runner.evaluate(job(2), "outcome")).toMatchObject({
+    expect(await runner.evaluate(job(2))).toMatchObject({
       result: expect.any(Object),
       error: null,
     });
-    const running = runner.evaluate(job(3, "10000"), "outcome");
+    const running = runner.evaluate(job(3, "10000"));
     stop.abort();
-    expect(await Promise.all([running, runner.evaluate(job(4), "outcome")])).toEqual([null, null]);
+    expect(await Promise.all([running, runner.evaluate(job(4))])).toEqual([null, null]);
   });
   expect(listProcesses(label)).toEqual([]);
 });
@@ -77,9 +77,9 @@ test("the runs of a search share a worker", async () => {
   const workersMax = Math.ceil(availableParallelism() / 3);
   await withRunner({ label, signal: new AbortController().signal }, async (runner) => {
     const seen = new Set<number>();
-    const onLateness = () => listWorkers().forEach((pid) => seen.add(pid));
+    const lateness = () => listWorkers().forEach((pid) => seen.add(pid));
     const runs = [1, 2].map(() =>
-      runner.evaluate({ ...request, onLateness, isOneOfMany: true }, "outcome"),
+      runner.evaluate({ ...request, observer: { lateness }, isOneOfMany: true }),
     );
 
     expect((await Promise.all(runs)).map((run) => run?.result?.status)).toEqual(["valid", "valid"]);
@@ -99,11 +99,11 @@ const awaitHistory = () =>
 const STALE = { readFrom: "any", writeQuorum: "0", replicationDelay: "200..300" };
 
 test.each([
-  ["killed", "outcome", STALE, "invalid"],
-  ["killed", "outcome", {}, undefined],
-  ["interrupted", "figures", STALE, "invalid"],
-  ["interrupted", "figures", {}, undefined],
-] as const)("a run that is %s has %s only with a proof: %j", async (how, name, store, status) => {
+  ["killed", STALE, "invalid"],
+  ["killed", {}, undefined],
+  ["interrupted", STALE, "invalid"],
+  ["interrupted", {}, undefined],
+] as const)("a run that is %s has an outcome only with a proof: %j", async (how, store, status) => {
   const endless = planReference({
     ...store,
     expect: ["linearizable"],
@@ -113,7 +113,7 @@ test.each([
   const stop = new AbortController();
 
   await withRunner({ label, signal: stop.signal }, async (runner) => {
-    const running = runner.evaluate({ test: endless, kept: { out: label } }, name);
+    const running = runner.evaluate({ test: endless, kept: { out: label } });
     await awaitHistory();
     if (how === "killed") process.kill(listWorkers()[0]!, "SIGKILL");
     else stop.abort();

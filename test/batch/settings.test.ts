@@ -8,12 +8,6 @@ import {
   readAxes,
   toOptions,
 } from "../../src/batch/sweep/settings.js";
-import {
-  type FinishedTask,
-  formatTaskCommand,
-  remainingTasks,
-  type SweepPlan,
-} from "../../src/batch/sweep/sweep-plan.js";
 
 describe("values of a flag", () => {
   test("values are single values or ranges, and + stands for a comma within a value", () => {
@@ -48,20 +42,20 @@ describe("values of a flag", () => {
 
 test("settings are all combinations of values, and the first flag varies slowest", () => {
   const settings = combineSettings([
-    { flag: "nemesis", values: ["none", "partition,kill"] },
-    { flag: "readQuorum", values: ["1", "2"] },
+    { flag: "readFrom", values: ["leader", "any"] },
+    { flag: "writeQuorum", values: ["1", "2"] },
   ]);
   expect(settings.map(formatSetting)).toEqual([
-    "nemesis none, read-quorum 1",
-    "nemesis none, read-quorum 2",
-    "nemesis partition,kill, read-quorum 1",
-    "nemesis partition,kill, read-quorum 2",
+    "read-from leader, write-quorum 1",
+    "read-from leader, write-quorum 2",
+    "read-from any, write-quorum 1",
+    "read-from any, write-quorum 2",
   ]);
   expect(settings.map(formatSettingShort)).toEqual([
-    "R=1 no faults",
-    "R=2 no faults",
-    "R=1 partition+kill",
-    "R=2 partition+kill",
+    "W=1 read-from=leader",
+    "W=2 read-from=leader",
+    "W=1 read-from=any",
+    "W=2 read-from=any",
   ]);
   expect(combineSettings([])).toEqual([{}]);
 });
@@ -100,45 +94,4 @@ test("a setting of a database takes ranges and lists, and other values stay as t
   });
   readAxes({ db: "store.yaml", set: ["W=5..1"] }, problems);
   expect(problems).toEqual([expect.stringContaining("ascending")]);
-});
-
-const plan: SweepPlan = {
-  format: 1,
-  id: "x",
-  version: "0",
-  startedAt: "",
-  command: "",
-  fixed: { mode: "leader", "set read-repair": "off" },
-  axes: ["writeQuorum"],
-  settings: [{ writeQuorum: "1" }, { writeQuorum: "2" }],
-  repeat: 2,
-  seed: 7,
-};
-
-test("a resumed sweep runs unfinished and failed tasks", () => {
-  expect(remainingTasks(plan, [])).toEqual([
-    { setting: 0, repeat: 0 },
-    { setting: 1, repeat: 0 },
-    { setting: 0, repeat: 1 },
-    { setting: 1, repeat: 1 },
-  ]);
-  const done: readonly FinishedTask[] = [
-    { setting: 0, repeat: 0, dir: "a", tookMs: 1, result: {} },
-    { setting: 1, repeat: 0, dir: null, tookMs: 1, result: null, error: "no" },
-    { setting: 1, repeat: 1, dir: null, tookMs: 1, result: {} },
-  ];
-  expect(remainingTasks(plan, done)).toEqual([
-    { setting: 1, repeat: 0 },
-    { setting: 0, repeat: 1 },
-  ]);
-});
-
-test("the runs of a sweep are those of kvtest run, with the same seeds for every setting", () => {
-  const commandOf = (setting: number) => formatTaskCommand(plan, { setting, repeat: 1 });
-  expect(commandOf(1)).toBe(
-    "npx kvtest run --db reference --mode leader --write-quorum 2 --seed 8 --set read-repair=off",
-  );
-  expect(commandOf(0)).toBe(
-    "npx kvtest run --db reference --mode leader --write-quorum 1 --seed 8 --set read-repair=off",
-  );
 });

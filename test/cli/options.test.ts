@@ -65,7 +65,7 @@ test.each([
   "run --set workload.mix=read:1,write:1,read:5",
   "run --mode abd --set workload.cas=on",
   "sweep --simulate --db-bin /opt",
-  "sweep --resume x --nodes 3",
+  "sweep --list --json",
   "campaign --merge x --runs 3",
   "ci --merge x --shard 1/2",
   "run --simulate --shard 1/2",

@@ -40,36 +40,29 @@ test.each([
   }
 });
 
-test("the line of an interrupted sweep repeats its run, even if that had found a violation", async () => {
+test("the line of an interrupted sweep continues it, with the violation that it had found", async () => {
   const dir = createQuirkyProject("ignores-updates");
   const countViolations = async (): Promise<number> => {
     const runs = listFolders(join(dir, "runs")).flatMap((sweep) =>
-      listFolders(join(sweep, "runs")),
+      listFolders(join(sweep, "clusters")),
     );
     const checks = await Promise.all(runs.map((run) => kvtestHere(["check", run])));
     return checks.filter(({ exitCode }) => exitCode === 1).length;
   };
-  const interruptAtViolation = async (args: readonly string[], count: number) => {
-    const running = kvtest(args, dir);
-    let hasEnded = false;
-    void running.then(() => (hasEnded = true));
-    await until(
-      "a violation is recorded",
-      countViolations,
-      (found) => hasEnded || found === count,
-    ).finally(() => running.kill("SIGINT"));
-    return running;
-  };
 
-  const first = await interruptAtViolation(
-    split("sweep --nemesis none --set workload.keys=2 --time-limit 10m"),
-    1,
+  const running = kvtest(
+    split("sweep --nemesis none --set workload.keys=2 --time-limit 10m --for 0"),
+    dir,
   );
-  const [resume] = listCommands(first.stdout);
-  expect(resume, first.stdout + first.stderr).toContain("--resume");
+  await until("a violation is recorded", countViolations, (found) => found === 1).finally(() =>
+    running.kill("SIGINT"),
+  );
+  const first = await running;
+  const [line] = listCommands(first.stdout);
+  expect(line, first.stdout + first.stderr).toContain("--seed");
 
-  const second = await interruptAtViolation(resume!, 2);
-  expect([second.exitCode, second.stderr]).toEqual([2, expect.stringContaining("1 run to do")]);
+  const second = await kvtest(line!, dir);
+  expect([second.exitCode, second.stderr]).toEqual([1, expect.stringContaining("continuing")]);
 });
 
 test("the first run that init suggests is possible with a single node", async () => {

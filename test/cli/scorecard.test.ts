@@ -5,10 +5,10 @@ import { basename, join } from "node:path";
 import { split } from "shlex";
 import { afterAll, expect, test } from "vitest";
 import { formatNumber } from "../../checker/base/text.js";
-import type { SweepReport } from "../../src/batch/sweep/recommendation.js";
-import { formatTaskCommand } from "../../src/batch/sweep/sweep-plan.js";
-import { joinScorecards, type Scorecard } from "../../src/diagnosis/scorecard.js";
+import type { SweepReport } from "../../src/batch/sweep/sweep-report.js";
+import type { Scorecard } from "../../src/diagnosis/scorecard.js";
 import { readPageSummary } from "../../src/report/page-summary.js";
+import type { SearchRecord } from "../../src/search/records.js";
 import { recountScores } from "../report/recount-figures.js";
 import { longTest } from "../support/long-tests.js";
 import { expectStatus } from "../support/wording.js";
@@ -26,17 +26,6 @@ const kvtest = async (words: string): Promise<string> =>
 const read = (...path: readonly string[]): string => readFileSync(join(dir, ...path), "utf8");
 const squeeze = (text: string): string => text.replaceAll(/\s+/g, " ");
 const stripTags = (page: string): string => squeeze(page.replaceAll(/<[^>]*>/g, " "));
-
-/** One setting has stale reads. The other has none, but is not linearizable. */
-const TWO_QUORUMS = "--mode quorum --read-quorum 1 --write-quorum 1,3";
-const sweeps = new Map<string, Promise<string>>();
-
-/** Returns what a sweep prints. Tests that ask for the same sweep share it. */
-function sweep(words: string): Promise<string> {
-  const output = sweeps.get(words) ?? kvtest(`sweep ${SHORT} --runs 1 --jobs 1 ${words}`);
-  sweeps.set(words, output);
-  return output;
-}
 
 /** Runs a test, compares all its outputs with each other and with a recount, and returns one. */
 async function compareOutputs(command: string): Promise<Scorecard> {
@@ -82,48 +71,47 @@ async function compareOutputs(command: string): Promise<Scorecard> {
 }
 
 longTest.each([
-  [TWO_QUORUMS, ["linearizable", "stale reads"]],
-  ["--mode quorum --read-quorum 1..3 --write-quorum 1..3", ["linearizable", "stale reads"]],
-  ["--mode sequencer --set reads=eventual --read-quorum 1..3 --write-quorum 1..3", ["stale reads"]],
+  ["--mode quorum --read-quorum 1 --write-quorum 1,3", ["linearizable", "stale reads"]],
+  ["--mode quorum --read-quorum 2 --write-quorum 1..3", ["linearizable", "stale reads"]],
+  ["--mode sequencer --set reads=eventual --read-quorum 1,3 --write-quorum 1,3", ["stale reads"]],
   ["--mode leader --read-from leader,any --write-quorum 0..2", ["stale reads"]],
   ["--mode quorum --set read-repair=off --write-quorum 1 --expect fresh", ["converges"]],
   ["--mode abd,raft,gossip", []],
 ])("with %s, a sweep and its single runs agree, and find violations of %j", async (words, some) => {
-  const terminal = await sweep(words);
+  const terminal = await kvtest(`sweep ${SHORT} --trials isolated --jobs 1 ${words}`);
   const folder = /runs\/[^/]+(?=\/sweep\.html)/.exec(terminal)![0];
-  const { plan, settings } = JSON.parse(read(folder, "sweep.json")) as SweepReport;
+  const { settings } = JSON.parse(read(folder, "sweep.json")) as SweepReport;
   const page = stripTags(read(folder, "sweep.html"));
-  const [, ...table] = terminal
-    .split("\n\n")[1]!
+  const clusters = read(folder, "results.jsonl")
+    .trim()
     .split("\n")
-    .filter((line) => !line.startsWith(" "))
-    .map((line) => line.split(/ {2,}/).map(squeeze));
-  expect(terminal).toMatch(/^ +stale +lost\nsetting +linearizable +reads +writes +converges /m);
+    .map((line) => JSON.parse(line) as SearchRecord)
+    .filter((record) => record.kind === "cluster");
 
   const violated: string[] = [];
-  for (const [setting, { properties, walks }] of settings.entries()) {
-    const commands = [setting, plan.refutes!.indexOf(setting)].map((index) =>
-      formatTaskCommand(plan, { setting: index, repeat: 0 }).replace("npx kvtest ", ""),
-    );
-    const command = commands.join("\n");
-    const walked = JSON.parse(await kvtest(`${commands[1]} --json`)) as { scorecard: Scorecard };
-    const measured = await compareOutputs(commands[0]!);
-    // A setting that misses the goal and has no "yes" left gets no walks.
-    const isWalked = walks !== "left out";
-    const scorecard = joinScorecards(isWalked ? [measured, walked.scorecard] : [measured]);
-    const cells = table[setting]!.slice(1, 5);
+  for (const [setting, { name: title, properties, staleShare }] of settings.entries()) {
+    // The first run has no faults.
+    const runs: Scorecard[] = [];
+    for (const { summary } of clusters.filter((cluster) => cluster.setting === setting)) {
+      runs.push(await compareOutputs(summary!.command.replace("npx kvtest ", "")));
+    }
+    expect(staleShare, title).toBe(runs[0]![1]!.among! / runs[0]![1]!.total!);
+
+    const row = terminal.split("\n").find((line) => line.startsWith(`${title}  `))!;
+    const cells = row.split(/ {2,}/).map(squeeze).slice(1, 5);
     expect(page).toContain(` ${cells.join(" ")} `);
 
-    for (const [i, { isExpected: _, ...score }] of scorecard.slice(0, 4).entries()) {
-      const { name, status, answer, among = 0, total = 1 } = score;
-      expect(properties[i], command).toMatchObject(score);
-      if (name === "stale reads" && among > 0) {
-        expect(Number.parseFloat(cells[i]!), command).toBeCloseTo((100 * among) / total, 0);
+    for (const [i, name] of STANDARD.entries()) {
+      const isViolated = runs.some((scorecard) => scorecard[i]!.status === "invalid");
+      const status = isViolated ? "invalid" : runs[1]![i]!.status;
+      expect(properties[i], title).toMatchObject({ name, status });
+      if (name === "stale reads" && staleShare! > 0) {
+        expect(Number.parseFloat(cells[i]!), title).toBeCloseTo(100 * staleShare!, 0);
       } else {
-        const mark = !isWalked && status === "valid" ? " so far" : "";
-        expect(cells[i], command).toBe(answer + mark);
+        const answer = name === "stale reads" && isViolated ? "some" : properties[i]!.answer;
+        expect(cells[i], title).toBe(answer);
       }
-      if (status === "invalid") violated.push(name);
+      if (isViolated) violated.push(name);
     }
   }
   expect(violated).toEqual(expect.arrayContaining(some));
@@ -167,13 +155,3 @@ longTest("the stale reads of the trials add up to those of the scorecard", async
   const total = cells.reduce((sum, cell) => sum + Number(cell), 0);
   expect(scorecard).toMatch(new RegExp(`stale reads +${formatNumber(total)} `));
 });
-
-longTest(
-  "the page of a sweep says why a setting that is not linearizable has valid runs",
-  async () => {
-    const [page] = /runs\/\S+\.html/.exec(await sweep(TWO_QUORUMS))!;
-    expect(stripTags(read(page)).replaceAll("&quot;", '"')).toMatch(
-      /"linearizable" failed with [^.]*W=3[^.]* too, where a run only has to keep a weaker promise/,
-    );
-  },
-);

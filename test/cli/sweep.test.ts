@@ -1,9 +1,9 @@
-import { existsSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import type { SweepReport } from "../../src/batch/sweep/recommendation.js";
+import type { SweepReport } from "../../src/batch/sweep/sweep-report.js";
 import { longTest } from "../support/long-tests.js";
-import { hideNumbers, lastLine } from "../support/wording.js";
+import { lastLine } from "../support/wording.js";
 import { freshDir, kvtestHere } from "./kvtest.js";
 
 type SweepOutput = SweepReport & { readonly dir: string };
@@ -26,7 +26,7 @@ longTest(
     // A write shares the reply of a later one to the same key, so there are far more keys than open
     // writes.
     const words =
-      "sweep --simulate --nodes 6 --write-quorum 1..5 --read-from any --replication-delay 0..1000 --set workload.keys=200 --time-limit 10 --nemesis none --seed 1 --runs 1 --jobs 1";
+      "sweep --simulate --nodes 6 --write-quorum 1..5 --read-from any --replication-delay 0..1000 --set workload.keys=200 --time-limit 10 --nemesis none --seed 1 --jobs 1";
     await kvtestHere(words.split(" "), dir);
     const folder = join(dir, "runs", readdirSync(join(dir, "runs"))[0]!);
     const page = readFileSync(join(folder, "sweep.html"), "utf8");
@@ -44,20 +44,19 @@ longTest(
     const { settings, recommendation } = JSON.parse(
       readFileSync(join(folder, "sweep.json"), "utf8"),
     ) as SweepReport;
-    expect(settings.map(({ properties }) => properties[1]?.state)).toEqual([
-      ...Array(4).fill("violated"),
-      "guaranteed",
+    expect(settings.map(({ properties }) => properties[1]?.status)).toEqual([
+      ...Array(4).fill("invalid"),
+      "valid",
     ]);
-    expect(hideNumbers(recommendation.sentences.join(" "))).toMatchInlineSnapshot(
-      `"W=# (# followers and the leader) comes closest: its runs had fresh reads and durable writes, but broke another promise. A run was INVALID with W=#, W=#, W=#, W=# and W=#: it violated "linearizable". The settings did not get the same load: even without faults, the clients could send only # % of it with W=#, but # % with W=#. Lower --rate, or raise --concurrency. No fault was injected, so availability and lost writes were not put to the test: add --nemesis partition,kill. If you do not need that promise, say what you need, such as --expect fresh,durable."`,
-    );
-    // Its reads are fresh, but a follower may show a write before the others have it.
-    expect(recommendation.title).toMatchInlineSnapshot(`"No setting is valid"`);
-    expect(recommendation.sentences[0]).toMatchInlineSnapshot(
-      `"W=5 (5 followers and the leader) comes closest: its runs had fresh reads and durable writes, but broke another promise."`,
-    );
-    expect(recommendation.sentences[1]).toMatch(/INVALID with .*W=5.*: it violated "linearizable"/);
-    const links = [...page.matchAll(/<a href="(runs\/[^"]+)"><span class="verdict invalid"/g)];
+    // The reads of the last are fresh, but a follower may show a write before the others have it.
+    expect([recommendation.title, ...recommendation.sentences]).toMatchInlineSnapshot(`
+      [
+        "No setting is valid",
+        "Invalid with W=5: It violated "linearizable".",
+        "To need only some promises, name them, as in --expect fresh,durable.",
+      ]
+    `);
+    const links = [...page.matchAll(/<a href="(clusters\/[^"]+)"><span class="verdict invalid"/g)];
     expect(links.length).toBeGreaterThanOrEqual(4);
     for (const [, link] of links) {
       expect(readFileSync(join(folder, link!), "utf8")).toContain("Invalid:");
@@ -66,48 +65,35 @@ longTest(
 );
 
 longTest("the table of three replicas fits a terminal, and says what theory says", async () => {
-  const store =
-    "--mode quorum --nodes 3 --read-quorum 2 --write-quorum 2,3 --nemesis partition+kill";
-  const words = `sweep --simulate ${store} --trials down,isolated,majority --rate 100 --runs 1 --jobs 1 --seed 1`;
-  const lines = (await kvtestHere(words.split(" "), freshDir())).stdout.trim().split("\n");
-  expect(lines[0]).toMatch(/ 2 settings .*quorum.* kill and partition/);
-  expect(
-    lines.slice(2, 6).map((line) => line.split(/ {2,}/).filter((cell) => !cell.endsWith(" ms"))),
-  ).toEqual([
-    ["", "stale", "lost"],
-    [
-      "setting",
-      "linearizable",
-      "reads",
-      "writes",
-      "converges",
-      "guarantees",
-      "write",
-      "read",
-      "survives",
-    ],
-    ["W=2", "yes", "none", "none", "yes", "fresh, durable", "one node down"],
-    ["W=3", "yes", "none", "none", "yes", "fresh, durable", "none: writes stop"],
+  const words = "sweep --simulate --mode quorum --nodes 3 --read-quorum 2 --write-quorum 2,3";
+  const { stdout, stderr, exitCode } = await kvtestHere(`${words} --seed 1`.split(" "), freshDir());
+  const lines = stdout.trim().split("\n");
+  const rows = lines
+    .filter((line) => /^(setting|W=\d) {2}/.test(line))
+    .map((line) => line.split(/ {2,}/).filter((cell) => !cell.endsWith(" ms")));
+
+  // Overlapping quorums are not linearizable, and are still recommended.
+  expect(rows.slice(1)).toEqual([
+    ["W=2", "no", "none", "none", "yes", "fresh, durable", "1 down"],
+    ["W=3", "no", "none", "none", "yes", "fresh, durable", "none: writes stop"],
   ]);
-  expect(lines).toContain("Use W=2");
+  expect([exitCode, lines.includes("Use W=2")]).toEqual([0, true]);
   expect(lines.filter((line) => line.length > 100)).toEqual([]);
+  expect(stderr).toMatch(
+    /Under load without faults:\n.*\nsetting +reads +write +read\nW=2 +0 % +\d/,
+  );
 });
 
-longTest(
-  "overlapping quorums are shown not to be linearizable, and still recommended",
-  async () => {
-    const store = "--mode quorum --nodes 3 --read-quorum 2,3 --write-quorum 2";
-    const words = `sweep --simulate ${store} --rate 50 --time-limit 2 --runs 1 --jobs 1 --seed 1 --json`;
-    const { stdout, exitCode } = await kvtestHere(words.split(" "), freshDir());
-    const { settings, recommendation } = JSON.parse(stdout) as SweepOutput;
-
-    expect(settings.map(({ properties }) => properties[0]!.state)).toEqual([
-      "violated",
-      "not seen",
-    ]);
-    expect([exitCode, recommendation.setting]).toEqual([0, 0]);
-  },
-);
+longTest.each([
+  ["--nodes 5 --set replicas=3 --read-quorum 1 --write-quorum 1..3", [2, 1, 0]],
+  ["--nodes 5 --set replicas=3 --read-quorum 2,3 --write-quorum 1", [1, 0]],
+  ["--nodes 5 --read-quorum 2 --write-quorum 1,3", [3, 2]],
+])("with %s, as many nodes may be down as the larger quorum can spare", async (store, counts) => {
+  const words = `sweep --simulate --mode quorum ${store} --nemesis kill --time-limit 1 --seed 1 --json`;
+  const { stdout } = await kvtestHere(words.split(" "), freshDir());
+  const { settings } = JSON.parse(stdout) as SweepOutput;
+  expect(settings.map(({ survives }) => survives?.count)).toEqual(counts);
+});
 
 longTest("a mode alone is compared in its sensible settings, and given options stay", async () => {
   const list = async (words: string) =>
@@ -127,41 +113,11 @@ longTest("a mode alone is compared in its sensible settings, and given options s
   ]);
 });
 
-longTest.each([
-  ["--mode quorum", "partition+kill"],
-  ["--mode quorum --nodes 3 --read-quorum 1..3 --write-quorum 1..3", "partition+kill"],
-  ["--db redis --set wait=0..2", "partition+kill"],
-  ["--nodes 1 --rate 50,100", "kill"],
-  ["--mode quorum --nemesis none", undefined],
-  ["--mode quorum --trials all", undefined],
-])("sweep %s adds the faults %s, and never a simulation", async (words, faults) => {
-  const { stderr } = await kvtestHere(`sweep --list ${words}`.split(" "));
-  expect(/--nemesis (\S+)/.exec(stderr)?.[1]).toBe(faults);
-  expect(stderr).not.toContain("--simulate");
-});
-
 longTest("with --rate max, throughput is plotted on the page and in a separate file", async () => {
   const dir = freshDir();
-  const words = [
-    "sweep",
-    "--simulate",
-    "--mode",
-    "abd,raft",
-    "--nodes",
-    "3",
-    "--nemesis",
-    "none",
-    "--rate",
-    "max",
-    "--time-limit",
-    "1",
-    "--runs",
-    "1",
-  ];
-  const { exitCode, stdout } = await kvtestHere(
-    [...words, "--jobs", "1", "--concurrency", "2", "--seed", "1", "--json"],
-    dir,
-  );
+  const load = "--rate max --concurrency 2 --time-limit 1 --nemesis none";
+  const words = `sweep --simulate --mode abd,raft --nodes 3 ${load} --jobs 1 --seed 1 --json`;
+  const { exitCode, stdout } = await kvtestHere(words.split(" "), dir);
   expect(exitCode).toBe(0);
   const report = JSON.parse(stdout) as SweepOutput;
   expect(readFileSync(join(dir, report.dir, "sweep.html"), "utf8")).toContain(
@@ -169,9 +125,6 @@ longTest("with --rate max, throughput is plotted on the page and in a separate f
   );
   const svg = readFileSync(join(dir, report.dir, "chart.svg"), "utf8");
   expect(svg).toMatch(/<title>Throughput\. abd: [\d,]+\/s; raft: [\d,]+\/s<\/title>/);
-  rmSync(join(dir, report.dir, "chart.svg"));
-  expect((await kvtestHere(["sweep", "--resume", report.dir], dir)).exitCode).toBe(0);
-  expect(readFileSync(join(dir, report.dir, "chart.svg"), "utf8")).toBe(svg);
 });
 
 test("all invalid settings are reported before anything runs", async () => {
@@ -181,27 +134,20 @@ test("all invalid settings are reported before anything runs", async () => {
     dir,
   );
   expect(wrong.exitCode).toBe(254);
-  expect(wrong.stderr).toMatch(
-    /--write-quorum: "3" \(expected 0\.\.2 .*\(nemesis none, write-quorum 3\)/,
-  );
+  expect(wrong.stderr).toMatch(/--write-quorum: "3" \(expected 0\.\.2 .*\(write-quorum 3\)/);
   expect(wrong.stderr.match(/invalid value for --nemesis: "floods"/g)).toHaveLength(1);
   const range = await kvtestHere(["sweep", "--write-quorum", "4..1", "--rate", "x..y"], dir);
   expect([range.exitCode, range.stderr.match(/whole numbers|ascending numbers/g)]).toEqual([
     254,
     ["whole numbers", "ascending numbers"],
   ]);
-  expect((await kvtestHere(["sweep", "--resume", "nowhere"], dir)).exitCode).toBe(254);
   expect((await kvtestHere(["sweep", "--runs", "0"], dir)).exitCode).toBe(254);
   const listed = await kvtestHere(
     ["sweep", "--write-quorum", "0..1", "--nemesis", "none,partition+kill", "--list"],
     dir,
   );
-  expect(listed.stdout.split("\n")).toEqual([
-    "nemesis none, write-quorum 0",
-    "nemesis none, write-quorum 1",
-    "nemesis partition,kill, write-quorum 0",
-    "nemesis partition,kill, write-quorum 1",
-  ]);
+  // Every setting is measured without faults anyway, so the faults make no settings of their own.
+  expect(listed.stdout.split("\n")).toEqual(["write-quorum 0", "write-quorum 1"]);
   expect(existsSync(join(dir, "runs"))).toBe(false);
 });
 

@@ -146,7 +146,7 @@ test.runIf(HAS_NAMESPACES)(
     expect(log).toMatch(/UNUSUAL=\*{3}[^]*UNKNOWN=\*{3}/);
     expect(log).toContain("LEVEL=shown-level");
     expect(log).not.toContain("earlier");
-    await run("sweep", ...common, "--nemesis", "none");
+    await run("sweep", ...common, "--nemesis", "none", "--for", "0");
     await run("campaign", ...common, "--nemesis", "kill", "--runs", "1", "--out", "runs/campaign");
     await run("ci", "suite.yaml", "--junit", "runs/junit.xml");
 
@@ -157,8 +157,6 @@ test.runIf(HAS_NAMESPACES)(
     for (const config of Object.keys(results).filter((path) => path.endsWith("/config.json"))) {
       expect([0, 1, 2], config).toContain((await kvtestHere(["check", dirname(config)])).exitCode);
     }
-    const [plan] = Object.keys(results).filter((path) => path.endsWith("/plan.json"));
-    await run("sweep", "--resume", dirname(plan!), "--db", "db.yaml", ...set);
   },
   300_000,
 );

@@ -134,7 +134,7 @@ tests:
   );
 });
 
-test("a sweep compares settings, and --resume does not load a database file that only the stored plan names", async () => {
+test("a sweep compares the settings of a database with its own client and workload", async () => {
   const dir = createProject();
   const flags = [
     "--db",
@@ -148,24 +148,13 @@ test("a sweep compares settings, and --resume does not load a database file that
   ];
   const listed = await kvtestHere(["sweep", ...flags, "--list"], dir);
   expect(listed.stdout).toBe("set checks=on\nset checks=off");
-  const { stdout } = await kvtest(["sweep", ...flags, "--time-limit", "1", "--json"], dir);
-  const { dir: sweep, finished } = JSON.parse(stdout) as {
-    readonly dir: string;
-    readonly finished: number;
-  };
-  expect(finished).toBe(2);
-  const marker = join(dir, "marker.txt");
-  writeFileSync(
-    join(dir, "ledger.ts"),
-    `require("node:fs").writeFileSync(${JSON.stringify(marker)}, "");`,
+  const { stdout } = await kvtest(
+    ["sweep", ...flags, "--time-limit", "1", "--for", "0", "--json"],
+    dir,
   );
-  writeFileSync(join(dir, sweep, "done.jsonl"), "");
-  const resumed = await kvtestHere(["sweep", "--resume", sweep], dir);
-  expect([resumed.exitCode, resumed.stderr]).toEqual([
-    254,
-    expect.stringContaining("add --db ledger.ts"),
-  ]);
-  expect(existsSync(marker)).toBe(false);
+  expect(JSON.parse(stdout)).toMatchObject({
+    settings: [{ name: "checks=on", status: "valid" }, { name: "checks=off" }],
+  });
 });
 
 test("the client can be a program in any language", async () => {

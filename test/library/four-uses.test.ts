@@ -105,11 +105,12 @@ longTest(
       recommended: result.settings[1],
       isGuaranteed: true,
     });
-    expect((await inspectRun(result.settings[0]!.dirs[0])).scores.fresh?.count).toBe(
+    const runs = await Promise.all(result.settings[0]!.dirs.map((dir) => inspectRun(dir)));
+    expect(runs.reduce((sum, { scores }) => sum + scores.fresh!.count!, 0)).toBe(
       result.settings[0]!.scores.fresh?.count,
     );
 
-    const { command } = JSON.parse(readFileSync(join(result.dir, "plan.json"), "utf8"));
+    const { command } = JSON.parse(readFileSync(join(result.dir, "sweep.json"), "utf8"));
     const listed = await kvtestHere([...split(command).slice(2), "--list"]);
     expect(listed.stdout.trim().split("\n")).toEqual(["read-quorum 1", "read-quorum 2"]);
   },

@@ -61,6 +61,7 @@ const between = (a: readonly string[], b: readonly string[]) => [
 function describeStep({ way, away, present }: Step): Condition {
   const cuts: { readonly [way in Step["way"]]?: readonly string[] } = {
     "cut off": between(away, present),
+    disconnected: between(away, present),
     "paused and cut off": between(away, present),
     "cannot send": directions(away, present),
     "cannot receive": directions(present, away),

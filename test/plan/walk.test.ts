@@ -126,12 +126,13 @@ test("of five nodes, a step takes one or two away", async () => {
   expect(new Set(sizes)).toEqual(new Set([1, 2]));
 });
 
-test("a step has time for a slow failover", async () => {
-  const actions = listActions(drawWalks(await planStore({}), undefined, 15_000));
-  const limits = actions.flatMap((one) =>
-    one.kind === "repeat" || one.kind === "pass" ? one.limitMs : [],
+test("a step has time for a slow failover, unless it is meant to last only a moment", async () => {
+  const walks = drawWalks(await planStore({}), undefined, 15_000);
+  const short = listActions(walks).filter(
+    (one) => (one.kind === "repeat" || one.kind === "pass") && one.limitMs <= 15_000,
   );
-  expect(Math.min(...limits)).toBeGreaterThan(15_000);
+  const moments = walks.flatMap(({ lines }) => lines!).filter((line) => line.includes("a moment"));
+  expect(short).toHaveLength(moments.length);
 });
 
 test("where kvtest does not carry the traffic, walks count no messages, and the result says so", async () => {

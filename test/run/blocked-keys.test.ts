@@ -3,7 +3,6 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import type { SweepSummary } from "../../src/batch/sweep/summary.js";
 import { freshDir, kvtestHere } from "../cli/kvtest.js";
 import { longTest } from "../support/long-tests.js";
 
@@ -54,16 +53,3 @@ longTest("keys that are redirected to a dead node miss the limit too", async () 
 
   expect(await kvtestHere(["check", "runs/latest"], dir)).toMatchObject({ exitCode: 1 });
 });
-
-longTest.each([["--read-quorum 2 --write-quorum 2,3"], ["--read-quorum 2,3 --write-quorum 2"]])(
-  "of %s, only the smaller quorum survives the loss of a node",
-  async (quorums) => {
-    const args = `sweep ${RING} ${quorums} --runs 1 --jobs 1 --json --nemesis kill`.split(" ");
-    const { stdout } = await kvtestHere([...args, "--time-limit", "1"], freshDir());
-    const { settings } = JSON.parse(stdout) as SweepSummary;
-
-    expect(
-      settings.map(({ trials }) => trials.find(({ name }) => name === "one node down")!.survives),
-    ).toEqual([true, false]);
-  },
-);

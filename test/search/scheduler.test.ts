@@ -118,27 +118,3 @@ test("a job that steps aside lets the next one begin, and is still waited for", 
   );
   expect(ended).toEqual(["works", "waits"]);
 });
-
-test("a job that comes back waits for the running job, and goes before a new one", async () => {
-  const jobs = ["waiting", "second", "third"];
-  const events: string[] = [];
-  const nextTurn = () => new Promise((resolve) => setImmediate(resolve));
-  await new Scheduler(1).run(
-    () => jobs.shift(),
-    async (job, stepAside, comeBack) => {
-      events.push(`${job} begins`);
-      if (job === "waiting") stepAside();
-      await nextTurn();
-      await (job === "waiting" ? comeBack() : nextTurn());
-      events.push(`${job} ends`);
-    },
-  );
-  expect(events).toEqual([
-    "waiting begins",
-    "second begins",
-    "second ends",
-    "waiting ends",
-    "third begins",
-    "third ends",
-  ]);
-});

@@ -3,7 +3,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import type { SweepReport } from "../../src/batch/sweep/recommendation.js";
+import type { SweepReport } from "../../src/batch/sweep/sweep-report.js";
 import { freshDir, kvtest } from "../cli/kvtest.js";
 
 type SweepOutput = SweepReport & { readonly dir: string };
@@ -37,14 +37,14 @@ test.each([
   ["leader", /^Use W=[12] read-from=leader$/],
 ])("kvtest sweep --mode %s alone recommends the textbook's setting", async (mode, title) => {
   const { stdout } = await kvtest(["sweep", "--mode", mode, "--simulate", "--json"], freshDir());
-  const { recommendation, plan } = JSON.parse(stdout) as SweepOutput;
-  expect(recommendation.title, plan.command).toMatch(title);
+  const { recommendation, command } = JSON.parse(stdout) as SweepOutput;
+  expect(recommendation.title, command).toMatch(title);
 });
 
 test("a sweep measures the staleness of every quorum", async () => {
   const dir = freshDir();
   const { exitCode, stdout } = await kvtest(
-    [...QUORUMS, ...CALM, "--time-limit", "4", "--seed", "3", "--json"],
+    [...QUORUMS, ...CALM, "--time-limit", "4", "--for", "0", "--seed", "3", "--json"],
     dir,
   );
   expect(exitCode).toBe(0);
@@ -55,21 +55,15 @@ test("a sweep measures the staleness of every quorum", async () => {
     "R=1 W=2",
     "R=2 W=2",
   ]);
-  const share = (n: number): number => {
-    const { among, total } = report.settings[n]!.properties.find(
-      (one) => one.name === "stale reads",
-    )!;
-    return among! / total!;
-  };
   // R=1 W=1 is measurably stale. Overlapping quorums are not.
-  expect(share(0)).toBeGreaterThan(0.05);
+  expect(report.settings[0]!.staleShare).toBeGreaterThan(0.05);
   expect(report.settings[3]!.properties[1]).toMatchObject({ name: "stale reads", count: 0 });
 
   const page = readFileSync(join(dir, report.dir, "sweep.html"), "utf8");
   expect(report.recommendation.title).toBe("Use R=2 W=2");
   expect(page).not.toMatch(/<script|src="http|href="http/);
   // The links to the reports of the runs are valid.
-  for (const [, link] of page.matchAll(/<a href="(runs\/[^"]+)"/g)) {
+  for (const [, link] of page.matchAll(/<a href="(clusters\/[^"]+)"/g)) {
     expect(existsSync(join(dir, report.dir, link ?? "")), link).toBe(true);
   }
 });

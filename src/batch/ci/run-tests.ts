@@ -20,7 +20,12 @@ import type { RunControls } from "../../harness/run-controls.js";
 import { describeRunError } from "../../harness/worker.js";
 import type { FinishedRun } from "../../run/result.js";
 import { judgeSearch, type SearchVerdict } from "../../search/evidence.js";
-import { type ClusterRecord, listClusterRecords, type SearchRecord } from "../../search/records.js";
+import {
+  type ClusterRecord,
+  listClusterRecords,
+  listTrialRecords,
+  type SearchRecord,
+} from "../../search/records.js";
 import { runSearch, type SearchOptions, SHRINKING_SHARE } from "../../search/search.js";
 import { type DrawnTests, joinShares } from "../../search/subjects.js";
 import { joinClusters, joinReasons, joinRuns, summarizeRun } from "../../search/summary.js";
@@ -232,7 +237,7 @@ type RunCluster = (test: ResolvedTest, controls?: RunControls) => Promise<Finish
 
 /**
  * Runs a search, and tells its clusters as one run.
- * @throws Error if it is undecided because a cluster has failed
+ * @throws Error if it is undecided because a cluster has failed; UsageError if a mistake is the reason
  */
 async function search(input: AttemptInput, run: RunCluster, options: RunTestsOptions) {
   const { test, seed, drawn, isContinued } = input;
@@ -254,7 +259,7 @@ async function search(input: AttemptInput, run: RunCluster, options: RunTestsOpt
 
   // Limits on latency would be missed beside other clusters.
   const hasLoadLimits = resolved.test.limits?.some(needsLoad) === true;
-  const records = await runSearch({
+  const { records, mistake } = await runSearch({
     ...options,
     shares,
     out,
@@ -268,6 +273,10 @@ async function search(input: AttemptInput, run: RunCluster, options: RunTestsOpt
   });
 
   const verdict = judgeSearch(shares, records);
+  const isToBlame =
+    verdict.deciding.some(({ isMistake }) => isMistake) || listTrialRecords(records).length === 0;
+  if (mistake !== null && verdict.status === "unknown" && isToBlame) throw mistake;
+
   const clusters = listClusterRecords(records).toSorted((a, b) => a.cluster - b.cluster);
   const deciding = clusters.filter((one) =>
     verdict.missing ? one.status !== "unknown" : verdict.deciding.includes(one),
@@ -367,7 +376,7 @@ function joinWorst(runs: readonly FinishedRun[]) {
 }
 
 /** A whole search must have each fault that the user's definition says the database survives. */
-function findUntestedPromise({ test, database }: ResolvedTest): SearchVerdict["missing"] {
+export function findUntestedPromise({ test, database }: ResolvedTest): SearchVerdict["missing"] {
   const { omitted = [], trials = [] } = test.nemesis;
   const untested = omitted.find(({ what }) =>
     database.tolerance.survives?.some((one) => one === what),

@@ -59,7 +59,7 @@ export async function selectSuite(
   flags: SelectionOptions,
 ): Promise<SelectedSuite> {
   const { repeat, part, jobs, forMs } = parseSelection(flags);
-  const unfinished = part && findUnfinished(flags.out ?? "runs", part);
+  const unfinished = part && findUnfinished(flags.out ?? "runs", "suite", part);
   const seed = parseSeed(flags.seed ?? unfinished?.header.seed);
   const suite = await loadSuite(path, seed);
 

@@ -1,5 +1,5 @@
 /**
- * The `results.jsonl` of a suite, a campaign or reruns: a header, the records of its searches, and the result
+ * The `results.jsonl` of a suite, a campaign, a sweep or reruns: a header, the records of its searches, and the result
  * of each test. A part that was killed continues from its file, and the files of all parts are merged.
  */
 
@@ -156,10 +156,10 @@ export function openSuiteResults(out: string, name: string, planned: Planned) {
     })),
   };
 
-  const found = part && findUnfinished(out, part);
+  const found = part && findUnfinished(out, name, part);
   const isSame = found?.header.seed === seed && findDifference(found.header, wanted) === null;
   const earlier = isSame ? found : null;
-  const id = formatRunId(startedAt, part ? [name, namePart(part)] : [name]);
+  const id = formatRunId(startedAt, [nameFolder(name, part ?? WHOLE)]);
   const dir = earlier?.dir ?? join(out, createDirectory(out, id));
   const header = earlier?.header ?? { ...wanted, dir };
 
@@ -169,18 +169,19 @@ export function openSuiteResults(out: string, name: string, planned: Planned) {
 }
 
 /** The end of the name of a part's folder. */
-const namePart = ({ index, count }: Part): string => `${index + 1}-of-${count}`;
+const nameFolder = (name: string, { index, count }: Part): string =>
+  count === 1 ? name : `${name}-${index + 1}-of-${count}`;
 
-/** The latest results of this part in `out`, unless they are finished or damaged. */
-export function findUnfinished(out: string, part: Part): SuiteFile | null {
+/** The latest results with this name and of this part in `out`, unless they are finished or damaged. */
+export function findUnfinished(out: string, name: string, part: Part): SuiteFile | null {
   const latest = (existsSync(out) ? readdirSync(out, { withFileTypes: true }) : [])
-    .filter((entry) => entry.isDirectory() && entry.name.includes(`-${namePart(part)}`))
-    .map(({ name }) => join(out, name))
+    .filter((entry) => entry.isDirectory() && entry.name.includes(`-${nameFolder(name, part)}`))
+    .map((entry) => join(out, entry.name))
     .filter((dir) => lstatSync(join(dir, RESULTS_FILE), { throwIfNoEntry: false })?.isFile())
     .sort()
     .at(-1);
   const file = latest === undefined ? null : readSuiteFile(latest);
-  const canGoOn = file && !file.isFinished && file.damaged === null;
+  const canGoOn = file?.header.program && !file.isFinished && file.damaged === null;
   return canGoOn && isDeepStrictEqual(file.header.part, part) ? file : null;
 }
 

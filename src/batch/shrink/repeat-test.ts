@@ -135,21 +135,19 @@ class Repeater {
       test: planRerun({ ...this.#resolved, written: series }, seed),
       kept: isSimulated ? null : kept,
       isOneOfMany: this.#options.jobs !== 1,
-      onLateness: slot.reportLag,
-      onLearned: ({ edgeCases, replyForms, baseline }) => {
-        this.#learned = {
-          edgeCases: this.#learned.edgeCases ?? edgeCases,
-          replyForms: this.#learned.replyForms ?? replyForms,
-          baseline: this.#learned.baseline ?? baseline,
-        };
+      observer: {
+        lateness: slot.reportLag,
+        waiting: slot.park,
+        learned: ({ edgeCases, replyForms, baseline }) => {
+          this.#learned = {
+            edgeCases: this.#learned.edgeCases ?? edgeCases,
+            replyForms: this.#learned.replyForms ?? replyForms,
+            baseline: this.#learned.baseline ?? baseline,
+          };
+        },
       },
-      onWaiting: slot.park,
     };
-    const ended = await runner.evaluate(
-      request,
-      "outcome",
-      AbortSignal.any([slot.signal, obsolete]),
-    );
+    const ended = await runner.evaluate(request, AbortSignal.any([slot.signal, obsolete]));
     if (obsolete.aborted) {
       removeFolders(ended ? [ended] : []);
       return null;
@@ -177,9 +175,7 @@ class Repeater {
     // A simulation is faster without a folder, so it is repeated, with the same result, only when a
     // folder is wanted.
     const recorded =
-      isSimulated && isKept && isHit
-        ? await runner.evaluate({ ...request, kept }, "outcome")
-        : ended;
+      isSimulated && isKept && isHit ? await runner.evaluate({ ...request, kept }) : ended;
     const dir = isKept ? (recorded?.dir ?? null) : null;
     return { ...judged, situations: listSeen(ended.result), seed, dir };
   }
@@ -205,17 +201,17 @@ export function removeFolders(runs: readonly Pick<Rerun, "dir">[]): void {
   for (const { dir } of runs) if (dir !== null) rmSync(dir, { recursive: true, force: true });
 }
 
-/** Makes all faults and aims optional, because `judgeRerun` handles those that are missed. */
+/** Makes all faults optional, because `judgeRerun` handles those that have no effect. */
 export function planRerun(resolved: ResolvedTest, seed: number): ResolvedTest {
   const { test } = resolved;
   const faults = listFaultNames(createPlan(resolved).known);
-  const nemesis = { ...test.nemesis, faults, optional: faults, mayMissAims: true } as const;
+  const nemesis = { ...test.nemesis, faults, optional: faults };
   return { ...resolved, test: { ...test, seed, nemesis } };
 }
 
 /** Decides the result of a rerun from the outcome of its run. See `Rerun.result`. */
 export function judgeRerun(
-  { result: outcome, error }: Pick<EndedRun<RunOutcome>, "result" | "error">,
+  { result: outcome, error }: Pick<EndedRun, "result" | "error">,
   { violation }: Pick<RepeatOptions, "violation">,
 ): Judgement {
   if (outcome === null) return { result: "unknown", text: `the run failed: ${error}` };
@@ -224,7 +220,7 @@ export function judgeRerun(
   const same = findings.find((finding) => isSameViolation(finding, violation));
   if (same !== undefined) return { result: "same", text: same.title, finding: same };
   if (status === "invalid") return { result: "other", text: findings[0]?.title ?? because };
-  if (status === "unknown") return { result: "unknown", text: because };
+  if (status === "unknown" && !outcome.lacksOnlyAims) return { result: "unknown", text: because };
 
   if (idle.length > 0) return { result: "missed", text: `The fault ${idle[0]} had no effect.` };
 
@@ -232,7 +228,10 @@ export function judgeRerun(
   const missed = (reached?.situations ?? []).filter(
     ({ count, trials, isRuledOut }) => count === 0 && trials.length > 0 && !isRuledOut,
   );
-  return { result: missed.length === 0 ? "passed" : "missed", text: describeMissed(missed) };
+  const hasPassed = status === "valid" && missed.length === 0;
+  return hasPassed
+    ? { result: "passed", text: "" }
+    : { result: "missed", text: describeMissed(missed) || because };
 }
 
 /**

@@ -6,6 +6,7 @@
 import { isObject } from "../../../checker/base/json.js";
 import { wrap } from "../../../checker/base/text.js";
 import type { CheckerName } from "../../../checker/checker-names.js";
+import { findDetails } from "../../../checker/checks.js";
 import type { RunVerdict } from "../../../checker/judge.js";
 import { listTrials } from "../../../checker/run/run-record.js";
 import type { Reached } from "../../../checker/run/situation-count.js";
@@ -36,6 +37,8 @@ export interface RunOutcome extends Pick<RunVerdict, "status" | "because"> {
   readonly violations: readonly FoundViolation[];
   /** The kinds of faults that were injected, and never took effect. */
   readonly idle: readonly string[];
+  /** Whether a takeover or another situation is all that keeps the run from passing. */
+  readonly lacksOnlyAims: boolean;
   /** Null if there were no faults. */
   readonly reached: Reached | null;
 }
@@ -55,12 +58,16 @@ export function summarizeOutcome(run: JudgedHistory): RunOutcome {
       .filter(({ value }) => isObject(value) && value["effective"] === isEffective)
       .map(({ f }) => f);
   const effective = listKinds(true);
+  const open = verdict.verdicts.filter(
+    ({ status, checker }) => status !== "valid" && verdict.expectedChecks.includes(checker),
+  );
 
   return {
     status: verdict.status,
     because: verdict.because,
     violations: describeViolations(run),
     idle: listKinds(false).filter((kind) => !effective.includes(kind)),
+    lacksOnlyAims: open.length === 1 && findDetails(open, "completed")?.hasMissedAim === true,
     reached: findReached([verdict]),
   };
 }

@@ -1,42 +1,55 @@
-/** Turns the options of a sweep into its settings and their tests. Starts nothing. */
+/** Turns the options of a sweep into its settings, and those into shares of a search. Starts nothing. */
 
 import { randomInt } from "node:crypto";
-import { formatOptions, normalizeOptions, splitSettings } from "../../config/options.js";
-import { configureCluster } from "../../config/resolve-test.js";
+import { range } from "es-toolkit";
+import type { CheckName } from "../../../checker/judge.js";
+import type { Remark } from "../../../checker/run/run-record.js";
+import { findLoadOptions } from "../../config/further-tests.js";
+import {
+  formatOptions,
+  normalizeOptions,
+  splitSettings,
+  withOptions,
+} from "../../config/options.js";
+import { withoutFaults } from "../../config/possible-faults.js";
+import { configureCluster, resolveTest, withSeed } from "../../config/resolve-test.js";
+import type { Guarantees } from "../../core/guarantees.js";
 import { quoteArgument } from "../../core/quote-argument.js";
-import type { ResolvedTest } from "../../core/resolved-test.js";
-import type { TestSpec } from "../../core/test-spec.js";
+import type { ResolvedTest, TestSource } from "../../core/resolved-test.js";
+import { hideInCommand, hideInOptions } from "../../core/secrets.js";
+import { isRegister } from "../../core/test-spec.js";
+import { SLOW_DISK } from "../../core/trial.js";
 import { UsageError } from "../../core/usage-error.js";
-import { readVersionOfKvtest } from "../../core/version.js";
-import { integer, parseValue } from "../../option.js";
+import { duration, type Given, integer, parseValue } from "../../option.js";
+import { createCast } from "../../plan/cast.js";
+import { buildFailures } from "../../plan/mixes.js";
+import { PLANNED_KINDS } from "../../plan/named-trials.js";
+import type { Share } from "../../plan/shares.js";
 import { findMode, MODE_NAMES, MODES } from "../../reference/modes/modes.js";
 import { REFERENCE } from "../../reference/reference.js";
 import { DEFAULT_STORE_NODES } from "../../reference/settings.js";
+import { WHOLE } from "../../search/part.js";
+import { joinShares, type SubjectShare } from "../../search/subjects.js";
 import { WORKLOADS } from "../../workload/presets.js";
-import { addRefutations, equalizeTrials } from "./same-trials.js";
+import { WALKING_TIME } from "../ci/select-tests.js";
+import { findUnfinished } from "../ci/suite-results.js";
 import {
   combineSettings,
-  type Databases,
   formatArguments,
   formatSetting,
-  isAboutFaults,
+  formatSettingShort,
   loadDatabases,
   parseValues,
   readAxes,
-  resolveSetting,
   SETTINGS_MAX,
   type Setting,
   toOptions,
 } from "./settings.js";
-import type { Described } from "./summary.js";
-import { joinOptions, type SweepPlan } from "./sweep-plan.js";
 
-/** The options of `kvtest sweep` as text, by their names in camel case. */
-export interface SweepFlags {
-  readonly runs?: string;
-  readonly seed?: string;
+/** The options of `kvtest sweep`, by their names in camel case. They have not been validated. */
+export interface SweepFlags extends Given {
   readonly db?: string;
-  readonly [flag: string]: unknown;
+  readonly out?: string;
 }
 
 /** Repeated values hide stale reads, so sweeps use distinct values by default. */
@@ -46,98 +59,102 @@ export const WORKLOAD = "unique-register";
  * lets a slow write share the reply of a fast one.
  */
 export const KEYS = "50";
-/** A sweep has faults by default, because quorums matter only while some nodes are unreachable. */
-export const DEFAULT_FAULTS = ["partition", "kill"];
 /**
  * The default rate of real processes. At the rate of a run, the nodes of a small store wait for the
  * cores that they share, and all settings seem equally slow. Simulated nodes share nothing.
  */
 export const RATE = "100";
-export const JOBS_MAX = 64;
-export const PROBLEMS_MAX = 20;
+/** For how long a setting is measured by default. At the default rate, that gives 150 writes. */
+export const MEASURING_TIME = "3s";
+const PROBLEMS_MAX = 20;
 
-/** A setting of the plan, with the test that it stands for. */
-export interface ResolvedSetting extends Described {
+/** The mixes that a sweep leaves to a gate, because they take long and hardly depend on a quorum. */
+const LEFT_OUT = { bulk: "snapshots", long: "long outages", data: "unusual data" };
+/** Blocked keys are a result here, so the walks of `SHARES` take the place of the takeovers. */
+const MIXES = ["all", ...["takeovers", ...Object.keys(LEFT_OUT)].map((name) => `not ${name}`)];
+
+/** The shares that only a sweep has. Their names follow the index of their setting. */
+export const SHARES = {
+  /** Whole runs under a steady load without faults. Only these give latencies. */
+  figures: "figures",
+  /** A whole run with faults, if the user names its trials or expects a limit under load. */
+  load: "under load",
+  oneDown: "one node down",
+  moreDown: "more nodes down",
+} as const;
+
+export const nameShare = ({ index }: Pick<PlannedSetting, "index">, name: string): string =>
+  `${index}: ${name}`;
+
+export interface PlannedSetting {
+  readonly index: number;
+  /** The options in which the settings differ, without secrets. */
+  readonly values: Setting;
+  /** Such as `R=2 W=2`. */
+  readonly name: string;
+  /** Its test with faults. It expects what the user does, or else what the database promises. */
   readonly resolved: ResolvedTest;
-  readonly config: TestSpec;
+  /** The checks that it must pass besides, because the user expects nothing. */
+  readonly goal: readonly CheckName[];
+  /** The checks that only the table needs. */
+  readonly shown: readonly CheckName[];
+  readonly guarantees: Guarantees;
+  readonly shares: readonly SubjectShare[];
+  readonly untested: readonly Remark[];
 }
 
-export interface PreparedSweep {
-  readonly databases: Databases;
-  /** A plan without an id has no folder yet. */
-  readonly plan: SweepPlan | Omit<SweepPlan, "format" | "id" | "startedAt">;
-  readonly tests: readonly ResolvedSetting[];
-  readonly mayRepeat: boolean;
-}
+export type PlannedSweep = Awaited<ReturnType<typeof planSweep>>;
 
 /**
- * Plans a new sweep from the options, and logs the defaults that it adds. `args` are the same options
- * as words of a command line.
+ * Plans a sweep from the options, and logs the defaults that it adds. `args` are the same options as
+ * words of a command line.
  * @throws UsageError with all problems
  */
 export async function planSweep(
   flags: SweepFlags,
   args: readonly string[],
   log: (line: string) => void,
-): Promise<PreparedSweep> {
+) {
   const problems: string[] = [];
-  const repeat = requireInteger("--runs", flags.runs ?? "1", 10_000);
+  const readInteger = (name: string, min: number, max: number) =>
+    parseValue(`--${name}`, flags[name], integer({ min, max }), problems);
+  const runs = readInteger("runs", 1, 10_000) ?? 1;
+  const jobs = readInteger("jobs", 1, 64) ?? null;
+  const givenSeed = readInteger("seed", 0, 2 ** 32 - 1);
   const seed =
-    flags.seed === undefined
-      ? randomInt(2 ** 31)
-      : requireInteger("--seed", flags.seed, 2 ** 32 - 1, 0);
+    givenSeed ??
+    findUnfinished(flags.out ?? "runs", "sweep", WHOLE)?.header.seed ??
+    randomInt(2 ** 31);
 
   const databases = await loadDatabases(
     (flags.db ?? REFERENCE).split(",").map((db) => ({ db: db.trim() })),
   );
-  const hasOwnKeys = [...databases.values()].some(
-    ({ options }) => "keys" in splitSettings(options).workload,
-  );
-  const hasOwnWorkload = [...databases.values()].some(
-    (loaded) =>
-      (loaded.workload ??
-        loaded.options["workload"] ??
-        configureCluster(loaded, 0, [])?.database.workloads) !== undefined,
-  );
-
-  const isReference = (flags.db ?? REFERENCE) === REFERENCE;
-  const usual = isReference ? chooseUsualSweep(flags) : {};
-  const usesDefaultWorkload = !hasOwnWorkload && flags["workload"] === undefined;
-  const read = readAxes(
-    {
-      ...(usesDefaultWorkload && { workload: WORKLOAD }),
-      ...(isReference && chooseNodeCount(flags)),
-      ...usual,
-      ...readOptionsOfFile(databases),
-      ...flags,
-    },
-    problems,
-  );
-  const { axes } = read;
-  const defaults = Object.entries({
-    ...(usesDefaultWorkload && !hasOwnKeys && { "set workload.keys": KEYS }),
-    ...(isReference && chooseCommonOperations(flags)),
-  });
-  const shared: Setting = {
-    ...Object.fromEntries(defaults.filter(([field]) => !axes.some(({ flag }) => flag === field))),
-    ...read.fixed,
-  };
-  const settingCount = axes.reduce((product, { values }) => product * values.length, 1);
-  if (settingCount > SETTINGS_MAX) {
-    problems.push(`${settingCount} settings: more than ${SETTINGS_MAX}`);
-  }
+  const usual = (flags.db ?? REFERENCE) === REFERENCE ? chooseUsualSweep(flags) : {};
+  const { axes, fixed } = readSettings({ ...usual, ...flags }, [...databases.values()], problems);
+  const count = axes.reduce((product, { values }) => product * values.length, 1);
+  if (count > SETTINGS_MAX) problems.push(`${count} settings: more than ${SETTINGS_MAX}`);
   if (problems.length > 0) throw new UsageError("invalid options:", problems);
 
-  const settings = combineSettings(axes);
-  const faults = chooseDefaultFaults(databases, { fixed: shared, settings, seed });
-  const load = chooseDefaultRate(databases, { fixed: shared, settings, seed });
-  const fixed = { ...shared, ...faults, ...load };
-  const trials = equalizeTrials(databases, { fixed, settings, seed });
-  const runs = addRefutations(databases, { fixed, settings, trials, seed });
-  const tests = resolveSettings(databases, { ...runs, fixed, seed }, problems);
-  if (problems.length > 0) {
-    throw new UsageError("invalid options:", problems.slice(0, PROBLEMS_MAX));
-  }
+  // Each problem is named once, with the first setting that has it.
+  const refusals = new Map<string, string>();
+  const settings = combineSettings(axes).flatMap((values, index) => {
+    const setting = { ...fixed, ...values };
+    const source = withOptions(databases.get(setting["db"] ?? REFERENCE)!, {
+      ...toOptions(setting),
+      seed,
+    });
+    const refuse = (problem: string): void => {
+      if (!refusals.has(problem)) refusals.set(problem, `${problem} (${formatSetting(values)})`);
+    };
+    return planSetting(source, { index, values: hideInOptions(values), runs }, refuse) ?? [];
+  });
+  problems.push(...[...refusals.values()].slice(0, PROBLEMS_MAX));
+
+  // A simulation that runs only what a recommendation needs has the same result on every machine.
+  const isSimulated = settings.every(({ resolved }) => resolved.test.simulated);
+  const time = flags["for"] ?? (isSimulated ? "0" : WALKING_TIME);
+  const forMs = parseValue("--for", time, duration({ min: 0, max: 86_400 }, "s"), problems) ?? 0;
+  if (problems.length > 0) throw new UsageError("invalid options:", problems);
 
   if (Object.keys(usual).length > 0) {
     log(`no setting has several values, so adding ${formatArguments(usual)}`);
@@ -145,37 +162,177 @@ export async function planSweep(
   if (axes.length === 0) {
     log("there is only one setting; to compare several, add a range such as --set NAME=1..3");
   }
-  if ("nemesis" in faults) {
-    log(`no fault is named, so adding --nemesis ${faults["nemesis"].replaceAll(",", "+")}`);
+  if (settings.some(({ resolved }) => needsRate(resolved))) {
+    log(`no rate is named, so adding --rate ${RATE}`);
   }
-  if ("rate" in load) log(`no rate is named, so adding --rate ${RATE}`);
 
-  const given = [
-    ...args,
-    ...formatOptions(toOptions(usual)),
-    ...(flags.seed === undefined ? ["--seed", String(seed)] : []),
-  ];
-  const command = ["npx kvtest sweep", ...given.map(quoteArgument)].join(" ");
-  const plan = {
-    version: readVersionOfKvtest(),
-    command,
-    fixed,
-    axes: axes.map(({ flag }) => flag),
-    ...runs,
-    repeat,
+  const added = { ...toOptions(usual), seed: givenSeed === undefined ? seed : undefined };
+  const words = [...args, ...formatOptions(added)].map(quoteArgument);
+  const command = hideInCommand(["npx kvtest sweep", ...words].join(" "));
+  return {
+    databases,
+    settings,
+    fixed: hideInOptions(fixed),
     seed,
+    runs,
+    jobs,
+    forMs,
+    isSimulated,
+    command,
   };
-  return { plan, databases, tests, mayRepeat: flags.runs === undefined };
 }
 
-/**
- * The table and the recommendation read these options from the plan. So if the sweep has a single
- * database, they are copied there from its file.
- */
-function readOptionsOfFile(databases: Databases) {
-  const [only, ...others] = databases.values();
-  const { expect, rate, simulate } = only!.options;
-  return others.length === 0 ? { expect, rate, simulate } : {};
+/** Divides the options into axes and fixed ones, and adds the defaults that all settings share. */
+function readSettings(flags: SweepFlags, sources: readonly TestSource[], problems: string[]) {
+  const hasOwnKeys = sources.some(({ options }) => "keys" in splitSettings(options).workload);
+  const hasOwnWorkload = sources.some(
+    (loaded) =>
+      (loaded.workload ??
+        loaded.options["workload"] ??
+        configureCluster(loaded, 0, [])?.database.workloads) !== undefined,
+  );
+  const isReference = (flags.db ?? REFERENCE) === REFERENCE;
+  const usesDefaultWorkload = !hasOwnWorkload && flags["workload"] === undefined;
+
+  const { axes, fixed } = readAxes(
+    {
+      ...(usesDefaultWorkload && { workload: WORKLOAD }),
+      ...(isReference && chooseNodeCount(flags)),
+      ...flags,
+    },
+    problems,
+  );
+  const defaults = Object.entries({
+    ...(usesDefaultWorkload && !hasOwnKeys && { "set workload.keys": KEYS }),
+    ...(isReference && chooseCommonOperations(flags)),
+  }).filter(([field]) => !axes.some(({ flag }) => flag === field));
+
+  // A database is configured before its faults are known, so each setting gets all that are named.
+  // It is measured without any in either case.
+  const ofFaults = axes.filter(({ flag }) => ["nemesis", "trials", "faults"].includes(flag));
+  const joined = ofFaults.map(({ flag, values }) => [
+    flag,
+    values.filter((one) => one !== "none").join(),
+  ]);
+  return {
+    axes: axes.filter((axis) => !ofFaults.includes(axis)),
+    fixed: { ...Object.fromEntries([...defaults, ...joined]), ...fixed } as Setting,
+  };
+}
+
+const needsRate = ({ test, loaded, database }: ResolvedTest): boolean =>
+  !test.simulated && (loaded.options["rate"] ?? database.defaults["rate"]) === undefined;
+
+/** Returns null after it has passed the problems of the setting to `refuse`. */
+function planSetting(
+  source: TestSource,
+  { index, values, runs }: Pick<PlannedSetting, "index" | "values"> & { readonly runs: number },
+  refuse: (problem: string) => void,
+): PlannedSetting | null {
+  const resolve = (loaded: TestSource): ResolvedTest | null => {
+    const resolved = resolveTest(loaded);
+    if (!resolved.ok) resolved.problems.forEach(refuse);
+    return resolved.ok ? resolved.value : null;
+  };
+
+  const { options } = source;
+  const isChosen = (options["trials"] ?? options["faults"]) !== undefined;
+  const gate = { ...source, isGate: true, expectsMore: true } as const;
+  const resolved = resolve(isChosen ? gate : withOptions(gate, { trials: MIXES }));
+  if (resolved === null) return null;
+
+  const { test, database } = resolved;
+  const paced = withOptions(source, needsRate(resolved) ? { rate: RATE } : {});
+  const calm = { timeLimit: MEASURING_TIME, ...withoutFaults(paced.options), nemesis: "none" };
+  const figures = resolve({ ...source, options: calm });
+  const loadOptions = test.nemesis.search ? findLoadOptions(resolved) : {};
+  const load = loadOptions && resolve(withOptions(paced, loadOptions));
+  if (figures === null) return null;
+
+  const runWhole = (
+    name: string,
+    whole: ResolvedTest,
+    count: number,
+    limits?: readonly string[],
+  ) => ({
+    name: nameShare({ index }, name),
+    subject: nameShare({ index }, name),
+    share: 0,
+    effects: [],
+    count,
+    draw(number: number) {
+      const seeded = withSeed(whole, (test.seed + number) % 2 ** 32);
+      const nemesis = { ...seeded.test.nemesis, plainData: true } as const;
+      return { resolved: { ...seeded, test: { ...seeded.test, nemesis, limits } } };
+    },
+  });
+  const shares = [
+    // A limit on outages would be met without a fault, so the figures decide no limit.
+    runWhole(SHARES.figures, figures, runs),
+    ...(load ? [runWhole(SHARES.load, load, 1, load.test.limits)] : []),
+    ...(test.nemesis.search ? listWalks(resolved, index) : []),
+  ];
+
+  const hasRegisters = test.workload.isBuiltIn && isRegister(test.workload);
+  const isStated = (options["expect"] ?? database.defaults["expect"]) !== undefined;
+  // Without faults no write is in danger, so a recommendation must not call them durable.
+  const wished: readonly CheckName[] =
+    test.nemesis.faults.length > 0 ? ["fresh", "durable"] : ["fresh"];
+  const goal = hasRegisters && !isStated ? wished : [];
+  const ofTable: readonly CheckName[] = hasRegisters ? ["linearizable", "fresh", "durable"] : [];
+  return {
+    index,
+    values,
+    name: formatSettingShort(values),
+    resolved,
+    goal,
+    shown: ofTable.filter((check) => ![...test.expectedChecks, ...goal].includes(check)),
+    // Of the other faults, kvtest chooses only those that the database promises to survive.
+    guarantees: database.guarantees(
+      test.nemesis.faults.filter((kind) => !test.nemesis.omitted || PLANNED_KINDS.includes(kind)),
+    ),
+    shares: shares.map((share) => ({ ...share, setting: index })),
+    untested: listUntested(resolved, isChosen),
+  };
+}
+
+/** The walks that show how many nodes may be down, and then the mixes. */
+function listWalks(resolved: ResolvedTest, index: number): readonly SubjectShare[] {
+  // The first node comes last, because it is the likeliest to be a leader that nobody replaces.
+  const nodes = resolved.test.nodes.toReversed();
+  const groupsByShare = {
+    [SHARES.oneDown]: nodes.length > 1 ? nodes.map((node) => [node]) : [],
+    [SHARES.moreDown]: range(2, nodes.length).map((count) => nodes.slice(0, count)),
+  };
+  const ofFailures = Object.entries(groupsByShare)
+    .filter(([, groups]) => buildFailures(resolved, createCast(resolved, { leader: null }), groups))
+    .map(([name, groups]) => {
+      const draw: Share["draw"] = (cast) => buildFailures(resolved, cast, groups)!;
+      const own = { name, share: 0, effects: [], draw };
+      return { name: nameShare({ index }, name), share: 0, effects: [], resolved, own };
+    });
+
+  // Slow disks are for the order of writes within one node. Power failures are a promise.
+  const ofMixes = joinShares([{ prefix: nameShare({ index }, ""), resolved, weight: 1 }])
+    .filter(({ effects }) => effects.join() !== SLOW_DISK)
+    .map((share) => ({ ...share, effects: share.effects.filter((one) => one !== SLOW_DISK) }));
+  return [...ofFailures, ...ofMixes].map((share) => ({ ...share, subject: String(index) }));
+}
+
+function listUntested({ test, database }: ResolvedTest, isChosen: boolean): readonly Remark[] {
+  const { survives = [], withoutFaults: excluded = [] } = database.tolerance;
+  const { omitted } = test.nemesis;
+  const explain = (why: string, all: readonly string[]): readonly Remark[] =>
+    all.map((what) => ({ what, why }));
+  return [
+    // If kvtest has chosen the faults, the runs say which it has left out.
+    ...explain("the options name other faults", omitted ? [] : survives),
+    ...explain(
+      "withoutFaults has kill-all",
+      excluded.includes("kill-all") ? ["kills in walks"] : [],
+    ),
+    ...explain("kvtest ci does that", isChosen ? [] : Object.values(LEFT_OUT)),
+  ];
 }
 
 /**
@@ -186,7 +343,9 @@ function chooseUsualSweep(flags: SweepFlags): Setting {
   const usual = MODE_NAMES.filter((name) => name === findMode(mode)).map(
     (name) => MODES[name].sweep,
   )[0];
-  const isComparing = readAxes(flags, []).axes.some(({ flag }) => !isAboutFaults(flag));
+  const isComparing = readAxes(flags, []).axes.some(
+    ({ flag }) => !["nemesis", "trials"].includes(flag),
+  );
   const count = Number(nodes ?? usual?.nodes);
   if (usual === undefined || isComparing || !(count > 1)) return {};
 
@@ -198,43 +357,6 @@ function chooseUsualSweep(flags: SweepFlags): Setting {
   if (Object.keys(axes).some((option) => option in flags)) return {};
   const usualOptions = { nodes: String(count), ...axes };
   return Object.fromEntries(Object.entries(usualOptions).filter(([option]) => !(option in flags)));
-}
-
-/**
- * The default faults that every setting can have. Nothing is added if the user, or the file of a
- * database, names faults.
- */
-function chooseDefaultFaults(
-  databases: Databases,
-  { fixed, settings, seed }: Pick<SweepPlan, "fixed" | "settings" | "seed">,
-): Setting {
-  const loaded = [...databases.values()];
-  const isNamed = [fixed, ...settings, ...loaded.map(({ options }) => options)].some((options) =>
-    ["nemesis", "faults", "trials"].some((name) => name in options),
-  );
-  if (isNamed) return {};
-
-  const possible = DEFAULT_FAULTS.filter((nemesis) =>
-    settings.every(
-      (setting) => resolveSetting(databases, { ...fixed, ...setting, nemesis }, seed).ok,
-    ),
-  );
-  return possible.length === 0 ? {} : { nemesis: possible.join() };
-}
-
-/** Nothing is added to a simulation, or if the user or a definition names a rate. */
-function chooseDefaultRate(
-  databases: Databases,
-  { fixed, settings, seed }: Pick<SweepPlan, "fixed" | "settings" | "seed">,
-): Setting {
-  const needsRate = settings.every((setting) => {
-    const resolved = resolveSetting(databases, { ...fixed, ...setting }, seed);
-    if (!resolved.ok) return false;
-
-    const { test, loaded, database } = resolved.value;
-    return !test.simulated && (loaded.options["rate"] ?? database.defaults["rate"]) === undefined;
-  });
-  return needsRate ? { rate: RATE } : {};
 }
 
 /**
@@ -271,38 +393,4 @@ function chooseNodeCount({ mode = "leader", nodes, writeQuorum }: SweepFlags): {
       ? 0
       : Math.max(0, ...values.map(Number).filter((value) => !Number.isNaN(value)));
   return largestQuorum < DEFAULT_STORE_NODES ? {} : { nodes: String(largestQuorum + 1) };
-}
-
-export function requireInteger(flag: string, text: string, max: number, min = 1): number {
-  const problems: string[] = [];
-  const value = parseValue(flag, text, integer({ min, max }), problems);
-  if (value === undefined) throw new UsageError("invalid options:", problems);
-  return value;
-}
-
-/** Resolves the test of each setting. Appends each problem once, for the first setting that has it. */
-export function resolveSettings(
-  databases: Databases,
-  plan: Pick<SweepPlan, "fixed" | "settings" | "trials" | "seed">,
-  problems: string[],
-): readonly ResolvedSetting[] {
-  const known = new Set<string>();
-  return plan.settings.flatMap((setting, i) => {
-    const parsed = resolveSetting(databases, joinOptions(plan, i), plan.seed);
-    if (parsed.ok) {
-      const { test, database } = parsed.value;
-      return {
-        resolved: parsed.value,
-        config: test,
-        database: test.database.title ?? test.database.name,
-        guarantees: database.guarantees(test.nemesis.faults),
-        sparesNodes: database.tolerance.withoutFaults?.includes("kill-all"),
-      };
-    }
-    for (const problem of parsed.problems) {
-      if (!known.has(problem)) problems.push(`${problem} (${formatSetting(setting)})`);
-      known.add(problem);
-    }
-    return [];
-  });
 }

@@ -1,21 +1,11 @@
 /** Parses options with several values each and combines them into settings. Pure. */
 
-import { memoize } from "../../../checker/base/memoize.js";
 import { toKebabCase } from "../../../checker/base/text.js";
-import { FAULT_SETTINGS, isFaultSetting } from "../../config/faults.js";
+import { FAULT_SETTINGS } from "../../config/faults.js";
 import { requireDatabase } from "../../config/load.js";
-import {
-  DB_OPTION,
-  formatOptions,
-  NEMESIS_OPTIONS,
-  normalizeOptions,
-  TEST_OPTIONS,
-  withOptions,
-} from "../../config/options.js";
-import { resolveTest } from "../../config/resolve-test.js";
+import { DB_OPTION, formatOptions, normalizeOptions, TEST_OPTIONS } from "../../config/options.js";
 import { quoteArgument } from "../../core/quote-argument.js";
-import type { ResolvedTest, TestSource } from "../../core/resolved-test.js";
-import type { ParseResult } from "../../core/test-spec.js";
+import type { TestSource } from "../../core/resolved-test.js";
 import {
   formatValue,
   type Given,
@@ -25,6 +15,13 @@ import {
 } from "../../option.js";
 import { REFERENCE } from "../../reference/reference.js";
 import { findStoreSetting } from "../../reference/settings.js";
+
+export const SWEEP_FILES = {
+  summary: "sweep.json",
+  page: "sweep.html",
+  /** The first chart of the page: write latency, or throughput with `--rate max`. */
+  chart: "chart.svg",
+} as const;
 
 export interface SweepAxis {
   /** A field of a `Setting`. */
@@ -58,10 +55,6 @@ export const formatArguments = (setting: Setting): string =>
   formatOptions({ db: setting["db"], ...toOptions(setting) })
     .map(quoteArgument)
     .join(" ");
-
-/** Whether the field says which faults a test has. */
-export const isAboutFaults = (field: string): boolean =>
-  field in NEMESIS_OPTIONS || isFaultSetting(field.slice(SET.length));
 
 /** The options of a test, without the seed and those for a cluster that is already running. */
 export const SWEPT_OPTIONS: Options = Object.fromEntries(
@@ -125,29 +118,6 @@ export async function loadDatabases(settings: readonly Setting[]): Promise<Datab
     databases.set(name, await requireDatabase(name));
   }
   return databases;
-}
-
-/** The tests that a sweep has resolved so far. Several steps of its planning need the same ones. */
-const findResolved = memoize<Databases, Map<string, ParseResult<ResolvedTest>>>(() => new Map());
-
-/** Resolves the test that `kvtest run` makes of a setting. Its database must be in `databases`. */
-export function resolveSetting(
-  databases: Databases,
-  setting: Setting,
-  seed: number,
-): ParseResult<ResolvedTest> {
-  const loaded = databases.get(setting["db"] ?? REFERENCE)!;
-  const known = findResolved(databases);
-  const key = JSON.stringify([setting, seed]);
-  const resolved =
-    known.get(key) ?? resolveTest(withOptions(loaded, { ...toOptions(setting), seed }));
-  known.set(key, resolved);
-  if (!resolved.ok) return resolved;
-
-  // That a setting leaves keys blocked is one of the things that a sweep is to show.
-  const { test } = resolved.value;
-  const nemesis = { ...test.nemesis, mayMissAims: true } as const;
-  return { ok: true, value: { ...resolved.value, test: { ...test, nemesis } } };
 }
 
 const RANGE = /^(\d+)\.\.(\d+)(?:\/(\d+))?$/;
@@ -238,12 +208,11 @@ const SELF_EXPLANATORY: readonly string[] = [
   "set isolation",
 ];
 
-/** Formats a setting like `R=1 W=2 partition`. */
+/** Formats a setting like `R=1 W=2`. */
 export const formatSettingShort = (setting: Setting): string =>
   Object.entries(setting)
     .toSorted(([a], [b]) => rankOf(a) - rankOf(b))
     .map(([flag, value]) => {
-      if (flag === "nemesis") return value === "none" ? "no faults" : value.replaceAll(",", "+");
       if (SELF_EXPLANATORY.includes(flag)) return value;
       const name =
         SYMBOLS[flag] ?? (flag.startsWith(SET) ? flag.slice(SET.length) : toKebabCase(flag));
@@ -251,9 +220,5 @@ export const formatSettingShort = (setting: Setting): string =>
     })
     .join(" ") || "this setting";
 
-/** The read quorum comes first, as in R + W > N, and the faults come last. */
-const rankOf = (flag: string): number => {
-  if (flag === "readQuorum") return 0;
-  if (flag === "nemesis") return 3;
-  return flag === "writeQuorum" ? 1 : 2;
-};
+/** The read quorum comes first, as in R + W > N. */
+const rankOf = (flag: string): number => -["writeQuorum", "readQuorum"].indexOf(flag);

@@ -4,18 +4,16 @@
  */
 
 import type { TopLevelSpec } from "vega-lite";
-import { formatRate } from "../../../checker/base/text.js";
+import { formatPercent, formatRate } from "../../../checker/base/text.js";
 import type { OperationKind } from "../../../checker/run/performance-details.js";
 import { formatLatency } from "../../../checker/run/performance-text.js";
-import { capitalize } from "../../diagnosis/format.js";
-import { LOST, STALE } from "../../diagnosis/scorecard.js";
 import { CHART_COLOURS, CHART_CONFIG, type Chart } from "../../report/chart/svg-chart.js";
-import { formatProperty, measureHarm } from "./properties.js";
-import type { SweepReport } from "./recommendation.js";
 import { formatSettingShort } from "./settings.js";
-import type { Dimension, SettingSummary } from "./summary.js";
-import { isClosedLoop } from "./sweep-plan.js";
-import { throughputOf } from "./sweep-text.js";
+import type { SettingSummary } from "./summary.js";
+import type { SweepReport } from "./sweep-report.js";
+import { sumThroughput } from "./sweep-text.js";
+
+type Dimension = SweepReport["dimensions"][number];
 
 export interface SweepChart extends Chart {
   readonly title: string;
@@ -43,15 +41,14 @@ interface Figure {
 
 /** Lists the charts in the order of the page. Figures that no setting has are left out. */
 export function listSweepCharts(report: SweepReport): readonly SweepChart[] {
-  const { settings, plan } = report;
+  const { settings, isClosedLoop } = report;
   if (settings.length < 2) return [];
 
   const figures = [
-    ...(isClosedLoop(plan) ? [THROUGHPUT] : []),
+    ...(isClosedLoop ? [THROUGHPUT] : []),
     latencyFigure("write"),
     latencyFigure("read"),
-    propertyFigure(STALE, "% of reads", 100),
-    propertyFigure(LOST, "acknowledged writes", 1),
+    STALE_READS,
   ];
 
   return figures
@@ -78,7 +75,7 @@ const THROUGHPUT: Figure = {
   unit: "successful operations per second",
   colour: "var(--write)",
   of(setting) {
-    const value = throughputOf(setting);
+    const value = sumThroughput(setting);
     return value === null ? null : { value, text: formatRate(value), mark: "measured" };
   },
 };
@@ -87,8 +84,8 @@ function latencyFigure(kind: OperationKind): Figure {
   const select =
     (name: "p50" | "p99"): Figure["of"] =>
     (setting) => {
-      const found = setting[kind].latency?.[name];
-      if (found === undefined) return null;
+      const found = setting[kind]?.[name];
+      if (found === undefined || found.hasFewSamples) return null;
       return {
         value: found.ms,
         text: formatLatency(found),
@@ -106,21 +103,16 @@ function latencyFigure(kind: OperationKind): Figure {
   };
 }
 
-const propertyFigure = (name: string, unit: string, scale: number): Figure => ({
-  id: name.replace(" ", "-"),
-  title: capitalize(name),
-  unit,
+const STALE_READS: Figure = {
+  id: "stale-reads",
+  title: "Stale reads",
+  unit: "% of reads",
   colour: "var(--bad)",
-  of({ properties }) {
-    const property = properties.find((one) => one.name === name);
-    if (property === undefined || property.status === "unknown") return null;
-    return {
-      value: scale * measureHarm(property),
-      text: formatProperty(property),
-      mark: "measured",
-    };
-  },
-});
+  of: ({ staleShare }) =>
+    staleShare === null
+      ? null
+      : { value: 100 * staleShare, text: formatPercent(staleShare), mark: "measured" },
+};
 
 /** More lines than colours would look alike. */
 const LINES_MAX = CHART_COLOURS.length;

@@ -1,265 +1,200 @@
 /** The table that compares the settings of a sweep, for the terminal and the top of the page. */
 
+import { groupBy, maxBy, minBy } from "es-toolkit";
 import { addTo } from "../../../checker/base/lists.js";
 import {
   formatCount,
-  formatDuration,
   formatList,
+  formatPercent,
   formatRate,
   formatTable,
   wrap,
 } from "../../../checker/base/text.js";
-import {
-  describeTrialService,
-  FEW_SAMPLES,
-  formatLatency,
-  hidesOutage,
-  NOT_MEASURED,
-  NOT_RETRIED,
-  STALLED,
-} from "../../../checker/run/performance-text.js";
-import { formatGuarantees, formatProperty, type Property } from "./properties.js";
+import { formatLatency } from "../../../checker/run/performance-text.js";
+import { STALE } from "../../diagnosis/scorecard.js";
 import { formatSettingShort } from "./settings.js";
-import type { SettingSummary, SweepSummary } from "./summary.js";
-import { isClosedLoop, isMeasuring } from "./sweep-plan.js";
+import { findNeeded, isGuaranteed, type Property, type SettingSummary } from "./summary.js";
+import type { SweepReport } from "./sweep-report.js";
 
-type Note = readonly [words: string, meaning: string];
-
-interface SweepTable {
-  readonly head: readonly string[];
-  /** A row for each setting. */
-  readonly rows: readonly (readonly string[])[];
-  /** Explains the marks in its cells. */
-  readonly marks: readonly Note[];
-  /** Explains its columns. */
-  readonly legend: readonly Note[];
+export interface SweepColumn {
+  readonly title: string;
+  readonly format: (setting: SettingSummary) => string;
+  /** What it says, unless the title is enough. */
+  readonly legend?: string;
+  /** Set if the load without faults is enough to fill it. */
+  readonly isFigure?: boolean;
 }
-
-const MISSING = "-";
-const SO_FAR = "so far";
 
 /** The sentence above the table. It names the values of `--set` that all rows share. */
-export function describeSweep({ settings, plan, database, faults }: SweepSummary): string {
-  const compared = settings.filter(({ runs }) => runs > 0).length;
-  const all = formatCount(settings.length, "setting");
-  const count = compared < settings.length ? `${compared} of ${all}` : all;
-
+export function describeSweep({ settings, fixed, database, faults }: SweepReport): string {
   // A sweep chooses the settings of the workload itself, and only the page lists them.
-  const shared = Object.entries(plan.fixed).filter(([field]) => /^set (?!workload\.)/.test(field));
-  const parts = [`Compared ${count} of ${database}`];
-  if (shared.length > 0) parts.push(`with ${formatSettingShort(Object.fromEntries(shared))}`);
-  if (compared > 0) {
-    parts.push(faults.length === 0 ? "without faults" : `under ${formatList(faults)}`);
-  }
-  return `${parts.join(", ")}:`;
+  const shared = Object.entries(fixed).filter(([field]) => /^set (?!workload\.)/.test(field));
+  const own = shared.length > 0 ? `, with ${formatSettingShort(Object.fromEntries(shared))}` : "";
+  const under = faults.length === 0 ? "without faults" : `under ${formatList(faults)}`;
+  const begun = settings.filter(({ properties }) => properties.length > 0).length;
+  const some = begun < settings.length ? `${begun} of ` : "";
+  return `Compared ${some}${formatCount(settings.length, "setting")} of ${database}${own}, ${under}:`;
 }
 
-export function tabulateSweep({ settings, plan, faults, sparesNodes }: SweepSummary): SweepTable {
-  const failures = listFailures(settings, faults);
-  const hasTrials = settings.some(({ trials }) => trials.length > 0);
-  // kvtest knows no theory for the settings of a user's store, so it must not deny a guarantee.
-  const hasGuarantees = settings.some(({ properties }) =>
-    properties.some(({ guarantee }) => guarantee !== null),
-  );
-  const head = [
-    "setting",
-    ...(settings[0]?.properties ?? []).map(({ name }) => name),
-    ...(hasGuarantees ? ["guarantees"] : []),
-    ...(isClosedLoop(plan) ? ["throughput"] : []),
-    "write",
-    "read",
-    ...(hasTrials ? ["survives"] : []),
-  ];
-  const rows = settings.map((one) => [
-    one.name,
-    ...one.properties.map((property) => formatAnswer(property, one)),
-    ...(hasGuarantees ? [one.runs === 0 ? "?" : formatGuarantees(one.properties)] : []),
-    ...(isClosedLoop(plan) ? [formatThroughput(one) ?? MISSING] : []),
-    ...[one.write, one.read].map(({ latency }) =>
-      latency === null ? MISSING : formatLatency(latency.p50),
-    ),
-    ...(hasTrials ? [describeSurvival(one, failures)] : []),
-  ]);
+export const findProperty = ({ properties }: SettingSummary, name: string): Property | undefined =>
+  properties.find((one) => one.name === name);
 
-  const legend: Note[] = [["write, read", "the median time without faults"]];
-  if (hasGuarantees) {
-    legend.unshift([
-      "guarantees",
-      "what theory or the definition promises, and no run refuted; the other columns are what the runs showed",
-    ]);
-  }
-  if (hasTrials) {
-    legend.push([
-      "survives",
-      "the failures during which reads and writes go on, whether or not they are right",
-    ]);
-  }
-  if (plan.settings.some((_, i) => !isMeasuring(plan, i))) {
-    legend.push([
-      "yes, none",
-      "no run has refuted it; one run of a setting has faults under load, and a second has walks",
-    ]);
-  }
+const SOME = "some";
 
-  const marks = explainOpenCells(settings, failures);
-  if (settings.some((one) => one.properties.some((property) => awaitsWalks(property, one)))) {
-    const why = settings.some(({ walks }) => walks === "left out")
-      ? '; they are left out for a setting that cannot be recommended and has no "yes"'
-      : "";
-    marks.push([
-      SO_FAR,
-      `it held under load, but walks (many outages in a row) may refute it${why}`,
-    ]);
-  }
-  const kinds = settings.flatMap(({ read, write }) => [read, write]);
-  if (kinds.some(({ latency }) => latency?.p50.hasFewSamples)) marks.push(["*", FEW_SAMPLES]);
-  const busy = settings.filter(({ wasBusy }) => wasBusy).map(({ name }) => name);
-  if (busy.length > 0) {
-    marks.push([
-      `times of ${formatList(busy)}`,
-      "they may be too long, because this machine was at times too busy; lower --rate",
-    ]);
-  }
-  const lowered = settings
-    .filter(({ loweredRate }) => loweredRate !== undefined)
-    .map(({ name, loweredRate }) => `${loweredRate} with ${name}`);
-  if (lowered.length > 0) {
-    marks.push([
-      "load",
-      `the store was too slow for --rate, so the operations per second were ${formatList(lowered)}`,
-    ]);
-  }
-  if (sparesNodes) {
-    marks.push([
-      "not tested",
-      "killing all nodes, at once or in quick succession, because withoutFaults has kill-all",
-    ]);
-  }
-  return { head, rows, marks, legend };
-}
-
-/** Whether the walks of its setting have not put a good answer to the test. */
-const awaitsWalks = ({ status }: Property, { walks }: SettingSummary): boolean =>
-  status === "valid" && walks !== "done";
-
-function formatAnswer(property: Property, setting: SettingSummary): string {
-  const answer = formatProperty(property);
-  return awaitsWalks(property, setting) ? `${answer} ${SO_FAR}` : answer;
-}
-
-/** The row of one setting as a line that needs no head, for the time before the table. */
-export function formatRow(summary: SweepSummary, setting: SettingSummary): string {
-  const { head, rows } = tabulateSweep({ ...summary, settings: [setting] });
-  // What is guaranteed, and which failures are named, depends on the other settings.
-  return rows[0]!
-    .map((cell, i) => `${head[i]} ${cell}`)
-    .filter((_, i) => !["setting", "guarantees", "survives"].includes(head[i]!))
-    .join(", ");
-}
-
-/** Gives the reason of each "?" once, with all settings that have it. */
-function explainOpenCells(
-  settings: readonly SettingSummary[],
-  failures: readonly string[],
-): [string, string][] {
-  const byReason = new Map<string, string[]>();
-  for (const { name: setting, properties, trials, runs } of settings) {
-    if (runs === 0) {
-      addTo(byReason, "no run has finished", setting);
-      continue;
-    }
-    for (const { name, status, detail } of properties) {
-      if (status === "unknown") addTo(byReason, `${name}: ${detail}`, setting);
-    }
-    for (const { name, survives, read, write } of trials) {
-      if (survives !== null || !failures.includes(name)) continue;
-      const undecided = [...read, ...write].find(({ hasStopped }) => hasStopped === null);
-      const why = undecided?.stall ? STALLED : NOT_RETRIED;
-      addTo(byReason, `${name}: ${undecided ? why : NOT_MEASURED}`, setting);
-    }
-  }
-  return [...byReason].map(([reason, names]) => [`? with ${formatList(names)}`, reason]);
-}
-
-/**
- * Formats the table for a terminal. Titles of two words take two lines, and the last column wraps
- * where it does not fit.
- */
-export function formatSweepTable(summary: SweepSummary, columns: number): readonly string[] {
-  const { head, rows, marks } = tabulateSweep(summary);
-  const titles = head.map((title) => (/^\w+ \w+$/.test(title) ? title.split(" ") : ["", title]));
-  const headLines = [0, 1].map((line) => titles.map((words) => words[line]!));
-  const table = [...headLines, ...rows].filter((row) => row.some(Boolean));
-
-  const usedWidth = formatTable(table.map((row) => [...row.slice(0, -1), "|"]))[0]!.length - 1;
-  const lines = table.flatMap((row) =>
-    wrap(row.at(-1)!, Math.max(LAST_COLUMN_MIN, columns - usedWidth)).map((text, i) => [
-      ...row.slice(0, -1).map((cell) => (i === 0 ? cell : "")),
-      text,
-    ]),
-  );
-
-  const notes = marks.flatMap(([words, meaning]) => wrap(`${words}: ${meaning}`, columns));
-  return [...formatTable(lines), ...notes];
-}
-
-/** The last column keeps this width even if the table is then wider than the terminal. */
-const LAST_COLUMN_MIN = 14;
-
-/**
- * Lists the trials in which the settings differ, the most often survived first. Trials that the
- * same settings survive are named once, by the shortest name that says more than a kind of fault or
- * the number of a node.
- */
-function listFailures(
-  settings: readonly SettingSummary[],
-  kinds: readonly string[],
-): readonly string[] {
-  const listOutcomes = (name: string) =>
-    settings.map(({ trials }) => trials.find((trial) => trial.name === name)!.survives);
-  const countSurvivors = (name: string): number => listOutcomes(name).filter(Boolean).length;
-  const isVague = (name: string): number => Number(kinds.includes(name) || /\d/.test(name));
-  const names = (settings[0]?.trials ?? []).map(({ name }) => name);
-  const plainestLast = names.sort((a, b) => isVague(b) - isVague(a) || b.length - a.length);
-  const bySurvivors = new Map(plainestLast.map((name) => [listOutcomes(name).join(), name]));
-  return [...bySurvivors.values()].sort((a, b) => countSurvivors(b) - countSurvivors(a));
-}
-
-/**
- * Says which failures a setting survives: `one node down, majority lost`, `none: writes stop`.
- */
-function describeSurvival({ trials }: SettingSummary, failures: readonly string[]): string {
-  const named = failures.map((name) => trials.find((trial) => trial.name === name)!);
-  if (named.every(({ survives }) => survives === false)) {
-    return `none: ${describeTrialService(named[0]!.read, named[0]!.write)}`;
-  }
-
-  const survived = named
-    .filter(({ survives }) => survives)
-    .map(({ name }) => name.replaceAll(" ", "\u00a0"));
-  if (named.some(({ survives }) => survives === null)) survived.push("?");
-
-  const services = trials.flatMap(({ survives, read, write }) =>
-    survives ? [...read, ...write] : [],
-  );
-  const pauseMs = services.reduce(
-    (ms, { longestOutageMs }) => Math.max(ms, longestOutageMs ?? 0),
-    0,
-  );
-  const pauses =
-    pauseMs === 0
-      ? ""
-      : `, with pauses of ${hidesOutage(services) ? "at least" : "up to"} ${formatDuration(pauseMs)}`;
-  return `${survived.join(", ")}${pauses}`;
+/** The share is that of the load without faults, because only there all settings get the same requests. */
+function formatStale(setting: SettingSummary): string {
+  const { staleShare } = setting;
+  const { status, answer } = findProperty(setting, STALE) ?? {};
+  if (status === "invalid") return staleShare ? formatPercent(staleShare) : SOME;
+  if (status === "valid") return answer!;
+  return staleShare === null ? "?" : formatPercent(staleShare);
 }
 
 /** Successful reads and writes per second. */
-export const throughputOf = ({ read, write }: SettingSummary): number | null =>
-  read.throughput === null && write.throughput === null
-    ? null
-    : (read.throughput ?? 0) + (write.throughput ?? 0);
+export const sumThroughput = ({ read, write }: SettingSummary): number | null =>
+  (read ?? write) && (read?.throughput ?? 0) + (write?.throughput ?? 0);
 
-function formatThroughput(setting: SettingSummary): string | null {
-  const perSecond = throughputOf(setting);
-  return perSecond === null ? null : formatRate(perSecond);
+/** What theory guarantees, in the words of `--expect`. Linearizability includes the others. */
+function formatGuarantees({ properties }: SettingSummary, all: readonly SettingSummary[]): string {
+  if (properties.length === 0) return "?";
+
+  const words = new Set(properties.filter((one) => isGuaranteed(one, all)).map(findNeeded));
+  return words.has("linearizable") ? "linearizable" : [...words].join(", ") || "nothing";
+}
+
+/** Such as `2 down`, `4 down, not n1` or `none: reads stop`. */
+function formatSurvival({ survives }: SettingSummary): string {
+  if (survives === null) return "?";
+
+  const { count, except, tried } = survives;
+  if (count === 0) return `none: ${tried.find(({ blocked }) => blocked)!.blocked}s stop`;
+  return `${count} down${except ? `, not ${except}` : ""}`;
+}
+
+/** The columns after the name of the setting. */
+export function listColumns({ settings, isClosedLoop }: SweepReport): readonly SweepColumn[] {
+  // A weaker model that only some settings promise was not checked for the others.
+  const all = settings.flatMap(({ properties }) => properties);
+  const compared = all.filter(
+    ({ name, checker, isExpected }) =>
+      checker !== "consistency" || name === "linearizable" || isExpected,
+  );
+  const ofProperties = [...new Set(compared.map(({ name }) => name))].map((title): SweepColumn => {
+    if (title !== STALE) return { title, format: (one) => findProperty(one, title)?.answer ?? "?" };
+
+    const legend = `the share under the load without faults, or "${SOME}" if there were any only at other times`;
+    return { title, format: formatStale, legend, isFigure: true };
+  });
+  const ofLatencies = (["write", "read"] as const).map((title): SweepColumn => {
+    const format: SweepColumn["format"] = (one) =>
+      one[title] ? formatLatency(one[title].p50) : "?";
+    return { title, format, legend: "the median time without faults", isFigure: true };
+  });
+
+  return [
+    ...ofProperties,
+    // kvtest knows no theory for the settings of a user's store, so it must not deny a guarantee.
+    all.some((one) => isGuaranteed(one, settings)) && {
+      title: "guarantees",
+      format: (one: SettingSummary) => formatGuarantees(one, settings),
+      legend: "what theory or the definition promises; the other columns are what the runs showed",
+    },
+    isClosedLoop && {
+      title: "throughput",
+      format: (one: SettingSummary) =>
+        sumThroughput(one) === null ? "?" : formatRate(sumThroughput(one)!),
+      isFigure: true,
+    },
+    ...ofLatencies,
+    settings.some(({ survives }) => survives) && {
+      title: "survives",
+      format: formatSurvival,
+      legend:
+        "how many nodes were down while the others read and wrote every key, rightly or not. Each node is tried alone, and then one group of each size",
+    },
+  ].filter((column) => column !== false);
+}
+
+/** Smaller ratios between the loads of two settings are chance. */
+const UNEQUAL_LOAD = 1.25;
+
+/** Says what limits the figures, and why a cell is "?" although its setting has a verdict. */
+export function listNotes(
+  { settings, isClosedLoop }: SweepReport,
+  isWhole = true,
+): readonly string[] {
+  const byNote = new Map<string, string[]>();
+  for (const one of settings) {
+    const { name, properties, status, write, read, wasBusy } = one;
+    const open = properties.filter(
+      (property) => isWhole && status !== "unknown" && property.status === "unknown",
+    );
+    const notes = [
+      ...Object.entries(groupBy(open, ({ detail }) => detail)).map(
+        ([detail, same]) =>
+          `? ${same.map((row) => row.name).join(", ")}: ${detail.replace(/\.$/, "")}`,
+      ),
+      ...(properties.length > 0 && !(write && read)
+        ? ["? latency: too few requests succeeded within --time-limit"]
+        : []),
+      ...(properties.some((one) => findNeeded(one) === "limit" && one.status === "invalid")
+        ? ["a limit also counts the time with faults, unlike the columns write and read"]
+        : []),
+      ...(wasBusy
+        ? ["the latencies may be too long, because this machine was at times too busy"]
+        : []),
+    ];
+    for (const note of notes) addTo(byNote, note, name);
+  }
+
+  // Clients that cannot keep up flatter the latency of their setting.
+  const loads = settings
+    .filter((one) => one.write && !isClosedLoop)
+    .map((one) => ({ name: one.name, rate: sumThroughput(one)! }));
+  const least = minBy(loads, ({ rate }) => rate);
+  const most = maxBy(loads, ({ rate }) => rate);
+  const unequal =
+    least && most && UNEQUAL_LOAD * least.rate < most.rate && !("rate" in settings[0]!.setting)
+      ? [
+          `The load differed: ${formatRate(least.rate)} with ${least.name}, ${formatRate(most.rate)} with ${most.name}. Lower --rate, or raise --concurrency.`,
+        ]
+      : [];
+  return [...[...byNote].map(([note, names]) => `${note} (${formatList(names)})`), ...unequal];
+}
+
+/**
+ * Formats the table with one line for each setting, and with its notes. If that is wider than `width`,
+ * the guarantees are left to the page, and then the settings get numbers. `isWhole` is false for the
+ * first table, which has only the figures.
+ */
+export function formatSweepTable(
+  report: SweepReport,
+  width: number,
+  isWhole = true,
+): readonly string[] {
+  const { settings } = report;
+  const format = (columns: readonly SweepColumn[], isNumbered = false): readonly string[] => {
+    const titles = ["setting", ...columns.map(({ title }) => title)].map((title) => {
+      const middle = title.indexOf(" ", title.length / 2 - 1);
+      return middle < 0 ? ["", title] : [title.slice(0, middle), title.slice(middle + 1)];
+    });
+    const head = [0, 1].map((line) => titles.map((words) => words[line]!));
+    const rows = settings.map((one, i) => [
+      isNumbered ? `(${i + 1})` : one.name,
+      ...columns.map((column) => column.format(one)),
+    ]);
+    return formatTable([...head, ...rows].filter((row) => row.some(Boolean)));
+  };
+
+  const all = listColumns(report).filter(({ isFigure }) => isWhole || isFigure);
+  const fewer = all.filter(({ title }) => title !== "guarantees");
+  const table = [format(all), format(fewer)].find((lines) =>
+    lines.every(({ length }) => length <= width),
+  );
+  const names = table ? [] : settings.map(({ name }, i) => `(${i + 1}) ${name}`);
+  const some = settings.some((one) => formatStale(one) === SOME)
+    ? [`${SOME}: there were stale reads, but none under the load without faults`]
+    : [];
+  const notes = [...names, ...some, ...listNotes(report, isWhole)];
+  return [...(table ?? format(fewer, true)), ...notes.flatMap((note) => wrap(note, width))];
 }

@@ -12,7 +12,6 @@ import {
   type RunVerdict,
 } from "../../../../checker/index.js";
 import { worstValidity } from "../../../../checker/verdict.js";
-import type { SweepTask } from "../../../../src/batch/sweep/sweep-plan.js";
 import { type MatrixProperty, PROPERTIES } from "../../../../src/reference/modes/promises.js";
 import type { JudgedHistory } from "../../../../src/run/result.js";
 
@@ -25,7 +24,11 @@ interface RunProperties {
   readonly inconclusive: boolean;
 }
 
-export interface MatrixOutcome extends SweepTask, RunProperties {
+export interface MatrixOutcome extends RunProperties {
+  /** The index of the row and the fault. */
+  readonly setting: number;
+  /** The number of the run, from 0. */
+  readonly repeat: number;
   /** The run's folder, relative to that of the matrix; null if it was not kept. */
   readonly dir: string | null;
 }

@@ -1,0 +1,91 @@
+/** Chooses what a free cluster of a sweep does next. Pure. */
+
+import { sortBy, sumBy } from "es-toolkit";
+import type { CheckName } from "../../../checker/judge.js";
+import { excuse, listLacks } from "../../search/evidence.js";
+import { chooseJob, isNeeded, type SearchState, USUAL_TRIAL_MS } from "../../search/next-job.js";
+import {
+  type Job,
+  listClusterRecords,
+  listTrialRecords,
+  type SearchRecord,
+} from "../../search/records.js";
+import { nameShare, type PlannedSetting, SHARES } from "./plan-sweep.js";
+import { reviewRecords } from "./summary.js";
+
+/** The next whole run. The settings take turns, so that a slow phase of the machine hits all alike. */
+export function chooseWholeRun({ shares, records, running }: SearchState): Job | null {
+  const begun = [
+    ...listClusterRecords(records).map(({ whole }) => whole),
+    ...running.map(({ job }) => job),
+  ];
+  const due = shares
+    .map(({ name, count = 0 }) => ({
+      share: name,
+      number: begun.filter((job) => job?.share === name).length,
+      count,
+    }))
+    .filter(({ number, count }) => number < count);
+  const [first] = sortBy(due, ["number"]);
+  return first ? { share: first.share, number: first.number } : null;
+}
+
+/** A setting that cannot be recommended gets this much of the time of one that can. */
+const REFUTED_WEIGHT = 0.25;
+
+/**
+ * The next walk. Each setting proposes the job that a gate of its own would run. What a row still lacks
+ * comes first, and the rest of the time goes to the setting that is furthest behind.
+ */
+export function chooseWalk(settings: readonly PlannedSetting[], state: SearchState): Job | null {
+  const offers = settings.flatMap((setting) => {
+    const isOwn = state.subject === String(setting.index);
+    const { shares, records, missed, failure, undecided } = reviewRecords(setting, state.records);
+    if ((state.isFirst && !isOwn) || failure || undecided) return [];
+
+    // Only the walk with one node down shows for how long the one with more must wait.
+    const hasTriedOne = listTrialRecords(records).some(
+      ({ share }) => share === nameShare(setting, SHARES.oneDown),
+    );
+    const isReady = (name: string): boolean =>
+      hasTriedOne || name !== nameShare(setting, SHARES.moreDown);
+    const isOpen = listOpenChecks(setting, state.records).length > 0;
+    const running = state.running.filter(({ job }) =>
+      shares.some(({ name }) => name === job.share),
+    );
+    const job = chooseJob({
+      ...state,
+      shares: shares.filter(({ name }) => isReady(name)),
+      records,
+      running,
+      leftMs: isOpen ? state.leftMs : 0,
+      subject: isOwn ? state.subject : null,
+    });
+    if (job === null) return [];
+
+    const usedMs =
+      sumBy(listTrialRecords(records), ({ tookMs }) => tookMs) +
+      sumBy(running, ({ tookMs }) => Math.max(USUAL_TRIAL_MS, tookMs)) +
+      (isOwn ? 0 : USUAL_TRIAL_MS);
+    // A cluster stays with its setting for as long as that lacks something, since a start takes time.
+    const rank = isNeeded(job) ? Number(!isOwn) : 2;
+    return { job, rank, use: usedMs / (missed ? REFUTED_WEIGHT : 1) };
+  });
+  return sortBy(offers, ["rank", "use"])[0]?.job ?? null;
+}
+
+/** Whether the search still has to show something about this setting. */
+export function lacksEvidence(setting: PlannedSetting, all: readonly SearchRecord[]): boolean {
+  const { shares, records, failure, undecided } = reviewRecords(setting, all);
+  return !failure && !undecided && listLacks(shares, records).some((lack) => excuse(lack) === null);
+}
+
+/** The checks of a setting that no run has violated yet. Its next cluster expects only these. */
+export function listOpenChecks(
+  setting: PlannedSetting,
+  records: readonly SearchRecord[],
+): readonly CheckName[] {
+  const { violated } = reviewRecords(setting, records);
+  const all = new Set([...setting.resolved.test.expectedChecks, ...setting.goal, ...setting.shown]);
+  return [...all].filter((check) => !violated.some(({ checker }) => checker === check));
+}
