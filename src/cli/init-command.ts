@@ -46,7 +46,13 @@ import {
 } from "../setup/init/files.js";
 import { learnReplies, UnacknowledgedWrites } from "../setup/init/learn.js";
 import { measureFailoverOf } from "../setup/init/measure-failover.js";
-import { findNpmSource, SUITE, WORKFLOW, writeProject } from "../setup/init/write-project.js";
+import {
+  findNpmSource,
+  replaceSuite,
+  SUITE,
+  WORKFLOW,
+  writeProject,
+} from "../setup/init/write-project.js";
 import { EXIT, UsageError } from "./exit.js";
 import { allowOnly, collectValues, hideUnlessAll } from "./given-options.js";
 import { locateOwnFile } from "./pages.js";
@@ -131,15 +137,21 @@ In a terminal it asks for what is missing. An earlier suite is renamed.`,
       }
 
       const usesNpm = findNpmSource(dir) !== null;
-      const { suite, steps, next, isOpen } =
+      const { suite, steps, next, isOpen, addFailover } =
         flags.db === undefined ? await describeOwnStore(dir, flags) : describeBuiltIn(flags.db);
-      const written = writeProject(
-        dir,
-        `# yaml-language-server: $schema=${locateOwnFile("dist/config.schema.json", dir)}\n${suite}`,
-        flags.workflow ? formatWorkflow(SUITE, steps, usesNpm) : null,
-      );
+      const head = `# yaml-language-server: $schema=${locateOwnFile("dist/config.schema.json", dir)}\n`;
+
+      // The files come first, because a store may keep the measurement waiting.
+      const shutdown = handleShutdown(() => undefined);
+      const workflow = flags.workflow ? formatWorkflow(SUITE, steps, usesNpm) : null;
+      const written = writeProject(dir, head + suite, workflow);
       process.stdout.write(`${written.done.join("\n")}\n`);
-      if (isOpen) process.exitCode = EXIT.unknown;
+      const measured = await addFailover?.(shutdown.signal);
+      shutdown.release();
+      if (measured !== undefined && !replaceSuite(dir, head + suite, head + measured)) {
+        process.stdout.write(`${SUITE} has changed meanwhile, so the failover was not added\n`);
+      }
+      if (isOpen || shutdown.signal.aborted) process.exitCode = EXIT.unknown;
 
       const commands = [
         ...(dir === "." ? [] : [`cd ${quoteArgument(dir)}`]),
@@ -184,6 +196,7 @@ function describeBuiltIn(name: string) {
     steps: listSteps(definition),
     next: listMissing(definition),
     isOpen: false,
+    addFailover: null,
   };
 }
 
@@ -254,7 +267,10 @@ function findFlagProblems(flags: InitFlags): string[] {
   return problems;
 }
 
-/** Starts the user's store, learns its requests and its failover time, and drafts a suite. */
+/**
+ * Starts the user's store, learns its requests, and drafts a suite. `addFailover` resolves with the same
+ * suite and the time of a failover, if it can measure one.
+ */
 async function describeOwnStore(dir: string, givenFlags: InitFlags) {
   const flags = await completeFlags(dir, givenFlags);
   const pasted = readRequests(flags);
@@ -340,20 +356,23 @@ async function describeOwnStore(dir: string, givenFlags: InitFlags) {
   }
 
   const definition = { ...draft, ...learned };
-  let { failover } = definition;
-  if (failover === undefined && open === null) {
+  const format = (failover: DatabaseDefinition["failover"]): string =>
+    formatOwnSuite(
+      { ...definition, failover },
+      { nodes: countNodes(), slowestMs: survey.slowestMs, open },
+    );
+  const addFailover = async (signal: AbortSignal): Promise<string | undefined> => {
     const run = {
       ...chooseRunDefaults(definition, survey.slowestMs),
       ...(countNodes() !== null && { nodes: countNodes()! }),
     };
-    failover = await learnFailover({ ...definition, run, edgeCases: [] }, dir);
-  }
+    const failover = await learnFailover({ ...definition, run, edgeCases: [] }, dir, signal);
+    return failover === undefined ? undefined : format(failover);
+  };
 
   return {
-    suite: formatOwnSuite(
-      { ...definition, failover },
-      { nodes: countNodes(), slowestMs: survey.slowestMs, open },
-    ),
+    suite: format(definition.failover),
+    addFailover: definition.failover === undefined && open === null ? addFailover : null,
     steps: listOwnSteps({ ...draft, ...learned }),
     next:
       open === null
@@ -372,29 +391,35 @@ async function describeOwnStore(dir: string, givenFlags: InitFlags) {
 async function learnFailover(
   definition: DatabaseDefinition,
   dir: string,
+  interrupted: AbortSignal,
 ): Promise<DatabaseDefinition["failover"]> {
-  const loaded = await loadDatabase(definition, resolve(dir));
-  if (!loaded.ok) throw new UsageError("invalid options:", loaded.problems);
-
-  const say = (text: string): undefined => void process.stdout.write(`failover: ${text}\n\n`);
-  const shutdown = handleShutdown(() => undefined);
+  const say = (text: string): undefined => void process.stdout.write(`failover: ${text}\n`);
   try {
+    const loaded = await loadDatabase(definition, resolve(dir));
+    if (!loaded.ok) throw new UsageError("invalid options:", loaded.problems);
     const { nodes, recoveryTimeoutMs = FAILOVER_LIMIT_MS } = requireResolved(loaded.value).test;
     if (nodes.length < 2) return undefined;
 
-    const patience = formatDuration(recoveryTimeoutMs);
+    // The first takeover gets a second try, and the cluster needs time to start and to recover.
+    const limitMs = 2 * Math.max(FAILOVER_LIMIT_MS, recoveryTimeoutMs);
     process.stderr.write(
-      `measuring the failover: kvtest takes a node away, and waits up to ${patience} for the others (--set failover=2s or never saves this wait)\n`,
+      `\nmeasuring the failover, for up to ${formatDuration(limitMs)}: kvtest takes each node away (Ctrl-C skips this)\n`,
     );
 
     const observer = new ProgressLine(false).observeStatus();
-    const ms = await measureFailoverOf(loaded.value, shutdown.signal, observer);
-    shutdown.signal.throwIfAborted();
+    const overdue = AbortSignal.timeout(limitMs);
+    const signal = AbortSignal.any([interrupted, overdue]);
+    const ms = await measureFailoverOf(loaded.value, signal, observer);
     if (ms === undefined) {
-      return say("not measured, because the trial ended early; kvtest ci measures it");
+      const why = overdue.aborted
+        ? "the store did not serve again in time"
+        : "the trial ended early";
+      return say(`not measured, because ${why}; kvtest ci measures it`);
     }
     if (ms === null) {
-      say(`none was seen: keys stayed blocked for ${patience} while one node was away`);
+      say(
+        `none was seen: keys stayed blocked for ${formatDuration(recoveryTimeoutMs)} while one node was away`,
+      );
       if (await confirmNoFailover()) return "never";
       return say(
         `left open. If the store is meant to have none, add "failover: never" to its definition in ${SUITE}. Otherwise read its logs.`,
@@ -403,11 +428,7 @@ async function learnFailover(
     say(`the other nodes served every key within ${formatDuration(ms)}`);
     return `${ms / 1000}s`;
   } catch (error) {
-    if (shutdown.signal.aborted) throw new UsageError("interrupted, so no file was written", []);
-    // What has been learned about the requests is still worth writing down.
-    return say(`not measured: ${describeRunError(error)}`);
-  } finally {
-    shutdown.release();
+    return say(`not measured: ${interrupted.aborted ? "interrupted" : describeRunError(error)}`);
   }
 }
 

@@ -1,4 +1,4 @@
-import { copyFileSync, readdirSync } from "node:fs";
+import { copyFileSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
 import { expect, test } from "vitest";
@@ -6,10 +6,8 @@ import { freshDir, listProcesses, program, repoRoot } from "./kvtest.js";
 
 const REQUESTS = ["--write", "curl -X PUT localhost/kv/a -d b", "--read", "curl localhost/kv/a"];
 
-test.each([
-  ["starting n1", "tail -f store.mjs {data} {port}"],
-  ["measuring the failover", "node store.mjs {host} {port} {data} {name} {n1.host}:{n1.port}"],
-])("init leaves no file and no process if it is stopped while %s", async (phase, start) => {
+/** Interrupts init once it has printed `phase`, and checks that it leaves no process and no stray file. */
+async function interrupt(phase: string, start: string) {
   const project = freshDir();
   const temporary = freshDir();
   copyFileSync(join(repoRoot, "src/docs/examples/store/store.mjs"), join(project, "store.mjs"));
@@ -25,11 +23,21 @@ test.each([
 
   process.kill(init.pid!, "SIGINT");
 
-  expect(await init).toMatchObject({
-    exitCode: 254,
-    stderr: expect.stringContaining("interrupted"),
-  });
-  expect(readdirSync(project)).toEqual(["store.mjs"]);
+  const ended = await init;
   expect(readdirSync(temporary).filter((name) => /smoke-test|failover/.test(name))).toEqual([]);
   await expect.poll(() => listProcesses(temporary)).toEqual([]);
+  return { ended, project };
+}
+
+test("init writes no file if it is stopped before the requests work", async () => {
+  const { project, ended } = await interrupt("starting n1", "tail -f store.mjs {data} {port}");
+  expect(ended).toMatchObject({ exitCode: 254, stderr: expect.stringContaining("interrupted") });
+  expect(readdirSync(project)).toEqual(["store.mjs"]);
+});
+
+test("init keeps its file if it is stopped while it measures the failover", async () => {
+  const start = "node store.mjs {host} {port} {data} {name} {n1.host}:{n1.port}";
+  const { project, ended } = await interrupt("measuring the failover", start);
+  expect(ended).toMatchObject({ exitCode: 2, stdout: expect.stringContaining("not measured") });
+  expect(readFileSync(join(project, "kvtest.config.yaml"), "utf8")).toContain("/kv/{key}");
 });

@@ -98,6 +98,14 @@ export function writeProject(dir: string, suite: string, workflow: string | null
   return { done, next };
 }
 
+/** Replaces the suite that was just written. Returns false if the user has changed it since. */
+export function replaceSuite(dir: string, written: string, suite: string): boolean {
+  const file = join(dir, SUITE);
+  const isUnchanged = existsSync(file) && readFileSync(file, "utf8") === written;
+  if (isUnchanged) writeFileSync(file, suite);
+  return isUnchanged;
+}
+
 /** Where the package.json of a project takes kvtest from, or null if the project does not. */
 export function findNpmSource(dir: string): string | null {
   const file = join(dir, "package.json");
