@@ -102,11 +102,14 @@ interface Cluster {
   readonly share: SubjectShare;
   readonly startedMs: number;
   readonly stop: AbortController;
+  readonly slot: Slot;
   /** The job that it runs, or starts for. Null if it is about to end. */
   job: Job | null;
   /** When that job began. Null while the cluster starts. */
   jobBeganMs: number | null;
   neighbours: number;
+  /** Set if it was stopped for being one too many. Another cluster then gets its job. */
+  isDropped?: true;
 }
 
 const isSimulated = ({ share }: Cluster): boolean =>
@@ -170,7 +173,7 @@ class Search {
     });
   }
 
-  /** Stops the clusters that start in vain or outlast a failed campaign, and reports the progress. */
+  /** Stops the clusters that start in vain, are too many or outlast a failed campaign, and reports the progress. */
   tick(): void {
     const { shares, onProgress } = this.#options;
     const hasFailed = listClusterRecords(this.records).some(({ status }) => status === "invalid");
@@ -178,6 +181,16 @@ class Search {
     for (const cluster of this.#clusters) {
       const isUnwanted = cluster.jobBeganMs === null && this.choose(cluster) === null;
       if (isUnwanted || isDecided) cluster.stop.abort();
+    }
+
+    // On an overloaded machine a trial takes minutes, so the pool cannot wait for one to end. The
+    // youngest cluster has the least to lose, unless a trial of it counts already.
+    const surplus = [...this.#clusters].findLast(
+      ({ number, slot }) => !this.records.some((one) => one.cluster === number) && slot.isSurplus(),
+    );
+    if (surplus !== undefined) {
+      surplus.isDropped = true;
+      surplus.stop.abort();
     }
 
     // What a pass could do without is still missing while a cluster tries it once more.
@@ -200,6 +213,7 @@ class Search {
       share: this.#findShare(job),
       startedMs: performance.now(),
       stop: new AbortController(),
+      slot,
       job,
       jobBeganMs: null,
       neighbours: 0,
@@ -234,7 +248,7 @@ class Search {
       const { resolved } = share;
       const number = resolved.test.simulated ? job.number : cluster.number;
       const test = { ...resolved.test, seed: (resolved.test.seed + number) % 2 ** 32 };
-      const pickTrial: PickTrial = async (ended) => this.#pick(cluster, slot, ended);
+      const pickTrial: PickTrial = async (ended) => this.#pick(cluster, ended);
       running = runCluster({ ...resolved, test }, { ...controls, pickTrial }, share);
     }
     const outcome = await running.catch((error: unknown) => ({ error }));
@@ -248,7 +262,8 @@ class Search {
   }
 
   /** Records the trial that a cluster has ended, and gives it the next one. */
-  #pick(cluster: Cluster, slot: Slot, ended: TrialReport | null): Awaited<ReturnType<PickTrial>> {
+  #pick(cluster: Cluster, ended: TrialReport | null): Awaited<ReturnType<PickTrial>> {
+    const { slot } = cluster;
     const nowMs = performance.now();
     if (ended === null) {
       this.#startMs = nowMs - cluster.startedMs;
@@ -256,7 +271,11 @@ class Search {
       if (cluster.job === null) cluster.stop.abort();
     } else {
       this.#endTrial(cluster, ended);
-      const mustEnd = ended.isLast || nowMs - cluster.startedMs > AGE_MAX_MS || slot.isSurplus();
+      const mustEnd =
+        ended.isLast ||
+        cluster.isDropped ||
+        nowMs - cluster.startedMs > AGE_MAX_MS ||
+        slot.isSurplus();
       const next = mustEnd ? null : this.choose(cluster);
       cluster.job = next && this.#findShare(next).subject === cluster.share.subject ? next : null;
     }
@@ -279,6 +298,8 @@ class Search {
   }
 
   #endTrial(cluster: Cluster, ended: TrialReport): void {
+    if (cluster.isDropped) return;
+
     const { isLast: _isLast, ...report } = ended;
     const nowMs = performance.now();
     const tookMs = Math.round(nowMs - cluster.jobBeganMs!);

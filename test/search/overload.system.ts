@@ -1,0 +1,48 @@
+import { expect, test } from "vitest";
+import { countCores } from "../../src/search/scheduler.js";
+import { runSearch } from "../../src/search/search.js";
+import { plan } from "../batch/play-sweep.js";
+import { freshDir, until } from "../cli/kvtest.js";
+
+test.runIf(countCores() > 1)(
+  "an overloaded search stops its youngest cluster without waiting for its trial, and records nothing of it",
+  async () => {
+    const [setting] = (await plan({ mode: "raft" })).settings;
+    const interruption = new AbortController();
+    const stopped: number[] = [];
+    let started = 0;
+
+    const search = runSearch({
+      shares: setting!.shares.filter((share) => !("draw" in share)),
+      forMs: 600_000,
+      jobs: null,
+      out: freshDir(),
+      signal: interruption.signal,
+      failFast: false,
+      isAttached: false,
+      earlier: [],
+      observer: {},
+      onRecord() {},
+      onProgress() {},
+      // Each cluster is a second late, and its first trial lasts until it is stopped.
+      async runCluster(_, { signal, observer, pickTrial }) {
+        const number = started++;
+        await pickTrial!(null);
+        observer!.lateness!(1000);
+        await new Promise((resolve) => signal!.addEventListener("abort", resolve));
+        stopped.push(number);
+        await pickTrial!({ effects: ["kill"], isWhole: false, isLast: true });
+        throw new Error("stopped");
+      },
+    });
+    const [first] = await until(
+      "a cluster is stopped",
+      () => stopped,
+      ({ length }) => length > 0,
+    ).finally(() => interruption.abort());
+
+    const { records } = await search;
+    expect(first).toBe(started - 1);
+    expect(records.filter(({ cluster }) => cluster === first)).toEqual([]);
+  },
+);
