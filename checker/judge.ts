@@ -11,7 +11,7 @@
  * shown.
  */
 
-import { isObject } from "./base/json.js";
+import { isArray, isObject } from "./base/json.js";
 import { countWhile } from "./base/lists.js";
 import { errorMessage, formatCount } from "./base/text.js";
 import { checkLinearizable, type LinearizableOptions } from "./check-linearizable.js";
@@ -311,7 +311,11 @@ export function judgeHistory(history: History, options: JudgeOptions): RunVerdic
   const needed = required.includes("durable") ? [...required, "converges"] : required;
   const isWanted = (name: CheckerName): boolean =>
     informational === undefined || informational.includes(name) || needed.includes(name);
-  const destruction = findDestruction(history, options);
+  const destruction = findDestruction(history, options, () => {
+    const found = [...required, "converges" as const].flatMap((name) => verdictOf(name) ?? []);
+    const isReadBack = readRunRecord(history)?.hasFinalReads === true;
+    return !isReadBack || scoreLostWrites(countLostWrites(found, true)).status !== "valid";
+  });
   const answered = Object.keys(checkersFor(options.workload))
     .map(toCheckerName)
     .filter((name) => isWanted(name) && !replaced.includes(name))
@@ -433,10 +437,13 @@ function excuseDestruction(
   if (destroyed === undefined || excused.length === 0) return { excused: [], excuse: [] };
 
   const { evidence } = fieldsOf(destroyed.value);
-  const what =
-    destroyed.phase === "end"
-      ? `may not have been undone (${textOf(evidence)})`
-      : "changed files, which the database does not promise to survive; require that with --expect";
+  const unrepaired = listUnrepaired(destroyed.value);
+  let what =
+    "changed files, which the database does not promise to survive; require that with --expect";
+  if (destroyed.phase === "end") what = `may not have been undone (${textOf(evidence)})`;
+  else if (unrepaired.length > 0) {
+    what = `emptied a node before the repair of ${unrepaired.join(", ")} was seen; to see it, kvtest needs a dump or a repair in the definition, and faults without fixed times`;
+  }
   const because = `${nameFaults(history).get(destroyed.fault)} ${what}. Observed: ${excused.map(describeVerdict).join(", ")}.`;
   const excuse: CheckResult = { ...undecided("expected", because), role: "evidence" };
   return { excused: excused.map(({ checker }) => checker), excuse: [excuse] };
@@ -593,12 +600,22 @@ export function findEarlyViolation(
 }
 
 /**
- * The first fault that destroyed data which the database does not promise to keep, or the end of an
- * action that may not have been undone.
+ * The first fault that destroyed data which the database does not promise to keep, or that emptied a
+ * node before another one was known to be repaired, or the end of an action that may not have been
+ * undone. A node that was emptied too soon excuses nothing in a run that has kept every write.
  */
-const findDestruction = ({ faults }: History, { unpromised = [], expectedChecks }: JudgeOptions) =>
+const findDestruction = (
+  { faults }: History,
+  { unpromised = [], expectedChecks }: JudgeOptions,
+  mayHaveLost: () => boolean,
+) =>
   faults.find(({ f, fault, phase, value }) => {
     if (phase === "end") return isObject(value) && value["mayRemain"] === true;
+    if (listUnrepaired(value).length > 0 && mayHaveLost()) {
+      // An action deletes data only after it has succeeded.
+      const end = faults.find((event) => event.fault === fault && event.phase === "end");
+      return fieldsOf(value)["action"] === undefined || fieldsOf(end?.value)["effective"] !== false;
+    }
     if (
       phase !== "begin" ||
       expectedChecks.length === 0 ||
@@ -616,6 +633,12 @@ const findDestruction = ({ faults }: History, { unpromised = [], expectedChecks 
     const isPowerFailure = isObject(damage) && damage["kind"] === "lose-unsynced";
     return !didNothing && !isPowerFailure;
   });
+
+/** The nodes that may have lacked their data when a fault emptied another, by its begin event. */
+function listUnrepaired(value: FaultEvent["value"]): readonly string[] {
+  const { unrepaired = null } = fieldsOf(value);
+  return isArray(unrepaired) ? unrepaired.flatMap((node) => textOf(node) ?? []) : [];
+}
 
 /** A checker in JavaScript may return anything, and only "valid" may count as a pass. */
 function requireResult(result: CustomResult): CustomResult {

@@ -256,6 +256,8 @@ export interface System {
   members?(): Promise<readonly NodeName[]>;
   /** Makes this node the leader through the system's own interface; resolves when it leads. */
   promote?(node: NodeName): Promise<void>;
+  /** Rejects until this emptied node is repaired. */
+  checkRepair?(node: NodeName): Promise<unknown>;
 }
 
 /** What was actually done, with resolved nodes and grudge. Recorded in the history as JSON. */

@@ -15,6 +15,7 @@ import { blameMachine } from "./machine.js";
 import {
   type FailedService,
   markLoad,
+  nodeReturn,
   type Remark,
   type RunRecord,
   readRunRecord,
@@ -236,6 +237,8 @@ interface MissingEvidence {
   readonly before: readonly string[];
 }
 
+const MIXED_ADVICE = " (if that is intended, add mixed-versions to withoutFaults)";
+
 /** Lists what a run that reached its end lacks for a pass. */
 function listMissing(history: History, record: RunRecord): MissingEvidence {
   const { servedEver, servedAtEnd, failedAtEnd, hasLateWrite, hasEarlierWrite, load } =
@@ -272,7 +275,11 @@ function listMissing(history: History, record: RunRecord): MissingEvidence {
     atEnd.push(`the final reads${how} did not succeed${where}${error}`);
   }
 
-  const before: string[] = [];
+  // Whether an emptied node gets its data is a question of convergence, which has its own check.
+  const before = (history.run ?? []).flatMap(({ f, value }) => {
+    const wait = f === "returned" ? nodeReturn.safeParse(value).data : undefined;
+    return wait?.after === "upgrade" && wait.missing !== null ? wait.missing + MIXED_ADVICE : [];
+  });
   if (record.unrecovered !== null && checkRecovery(history, record) === null) {
     before.push("the database served again only after kvtest had given up waiting for it");
   }

@@ -35,6 +35,8 @@ export type RunEventValues = {
   readonly "last-keys": LastKeys;
   /** A fault that has kept nodes away is about to be reverted. */
   readonly back: { readonly fault: string };
+  /** kvtest has waited for nodes that had lost their data, or changed their version. */
+  readonly returned: NodeReturn;
   /** What the trials have found out about the failover. */
   readonly measured: Failover;
   /** So many messages have passed between the nodes. All others are held until the next step. */
@@ -159,6 +161,15 @@ export const outageStart = z.object({
   how: z.enum(["down", "paused", "cut off"]),
   /** Whether the fault followed an acknowledgement at once. */
   isAfterWrite: flag,
+});
+
+export type NodeReturn = Parsed<typeof nodeReturn>;
+export const nodeReturn = z.object({
+  nodes: texts,
+  after: z.enum(["wipe", "upgrade"]),
+  waitedMs: amount,
+  /** Why the nodes do not count as back, or null if they do. */
+  missing: orNull(z.string()),
 });
 
 export type ServedKey = Parsed<typeof servedKey>;

@@ -40,12 +40,13 @@ export const UPGRADE: FaultDefinition<typeof fields> = {
     const { targets } = selected;
     const value = { ...describeTargets(selected), to };
     begin(value);
-    for (const target of targets) {
-      target.setVersion!(to);
-      const stopped = await context.apply([context.nodeFault(target)], "terminated");
-      // A node that does not start is a finding about the database, and no failure of this fault.
-      await stopped.undo().catch(() => undefined);
-    }
+    for (const target of targets) target.setVersion!(to);
+
+    // All stop before any starts, so that the two versions do not meet among them.
+    const states = targets.map((target) => context.nodeFault(target));
+    const stopped = await context.apply(states, "terminated");
+    // A node that does not start is a finding about the database, and no failure of this fault.
+    await stopped.undo().catch(() => undefined);
 
     return {
       kind: "done",

@@ -346,7 +346,7 @@ export class Cluster implements TestCluster {
     }));
 
     const { faults: network } = this.#network;
-    const { leader, actions, administer } = this.#program;
+    const { leader, actions, checkRepair, administer } = this.#program;
     const listNodes = (): readonly RunningNode[] => this.#runningNodes();
     return {
       targets,
@@ -354,6 +354,7 @@ export class Cluster implements TestCluster {
       ...this.#watchBypass(),
       ...(leader === null ? {} : { leader: () => leader(listNodes()) }),
       ...(actions && { actions }),
+      ...(checkRepair && { checkRepair }),
       ...administer?.(listNodes),
       ...this.#membership(),
     };

@@ -77,6 +77,7 @@ export interface NodeProgram {
   /** For a program with two versions. */
   readonly versions?: (node: string) => Pick<Target, "setVersion" | "startedVersion">;
   readonly actions?: System["actions"];
+  readonly checkRepair?: System["checkRepair"];
   /** Whether others can join this node, which is ready. Never rejects. Default: always. */
   isJoinable?(node: Endpoint): Promise<boolean>;
   /**

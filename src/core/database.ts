@@ -224,9 +224,12 @@ export const toleranceFields = {
    */
   survives: z.array(z.enum(HAZARDS)).exactOptional(),
   /**
-   * Kinds of faults that the database need not survive, or "kill-all": all nodes are down at once.
+   * Kinds of faults that the database need not survive, "mixed-versions", or "kill-all": all nodes
+   * are down at once.
    */
-  withoutFaults: z.array(z.enum<string[]>([...FAULT_KINDS, "kill-all"])).exactOptional(),
+  withoutFaults: z
+    .array(z.enum<string[]>([...FAULT_KINDS, "kill-all", "mixed-versions"]))
+    .exactOptional(),
   /** How many writes a node must miss so that it needs a snapshot to catch up. Default: 1250. */
   writesUntilSnapshot: z.int().min(1).max(100_000).exactOptional(),
 };
@@ -238,6 +241,11 @@ export interface Tolerance extends Parsed<typeof toleranceFields> {
    * Default: runs measure it.
    */
   readonly failoverMs?: number | null;
+  /**
+   * How long an empty node takes to get its data again, ms, or "checked" if the system has
+   * `checkRepair`. Default: only dumps show that.
+   */
+  readonly repair?: number | "checked";
 }
 
 /**

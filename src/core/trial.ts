@@ -198,8 +198,8 @@ const waits = [
     /** If they have, each key is also read, for at most this long. Default: it is not read. */
     readsWithinMs: milliseconds.exactOptional(),
   }),
-  // Every probe key is served, and the roles have their nodes. The trial ends here if that does not
-  // happen, or if keys stayed blocked earlier in the trial.
+  // Every probe key is served, emptied and upgraded nodes are back, and the roles have their nodes.
+  // The trial ends here if that does not happen, or if keys stayed blocked earlier in the trial.
   z.strictObject({ kind: z.literal("await-recovery"), ...waitFields }),
 ] as const;
 

@@ -57,7 +57,12 @@ export const actionsSchema = z.record(z.string(), action).superRefine((actions, 
   }
 });
 
-type WithActions = ClusterDefinition & { readonly actions?: Output<typeof actionsSchema> };
+export const repairCheck = z.strictObject({ until: command });
+
+type WithActions = ClusterDefinition & {
+  readonly actions?: Output<typeof actionsSchema>;
+  readonly repair?: string | Output<typeof repairCheck>;
+};
 type Command = Output<typeof command>;
 
 /** The actions of a definition, all in their long form. */
@@ -73,13 +78,20 @@ const toStep = (written: string | AfterStart): AfterStart =>
     ? { command: "sh", args: ["-c", written], peer: "{host}:{port}", separator: "," }
     : written;
 
-/** The commands and requests of all actions, each with its place in the definition. */
-export const listActionSteps = (definition: WithActions) =>
-  listActions(definition).flatMap((one) =>
-    [one.do, one.undo]
+const findRepairCheck = ({ repair }: WithActions): Command | undefined =>
+  typeof repair === "object" ? repair.until : undefined;
+
+/** The commands and requests of all actions and of `repair`, each with its place in the definition. */
+export function listActionSteps(definition: WithActions) {
+  const listSteps = (field: string, ...commands: readonly (Command | undefined)[]) =>
+    commands
       .filter((written) => written !== undefined && typeof written !== "function")
-      .map((written) => ({ field: `actions.${one.name}`, written, step: toStep(written) })),
-  );
+      .map((written) => ({ field, written, step: toStep(written) }));
+  return [
+    ...listActions(definition).flatMap((one) => listSteps(`actions.${one.name}`, one.do, one.undo)),
+    ...listSteps("repair.until", findRepairCheck(definition)),
+  ];
+}
 
 /** The longest time for one call. It ends before the nemesis gives up on it. */
 const CALL_TIMEOUT_MS = 20_000;
@@ -129,7 +141,7 @@ export function createActions(
   definition: WithActions,
   listNodes: () => readonly NodeSpec[],
   options: Omit<StepOptions, "signal">,
-): Pick<System, "actions"> {
+): Pick<System, "actions" | "checkRepair"> {
   const call = async (written: Command, name: string): Promise<string | null> => {
     const nodes = listNodes();
     const node = nodes.find((one) => one.name === name)!;
@@ -167,5 +179,9 @@ export function createActions(
         { run: bind(run), undo: undo === undefined ? undefined : bind(undo), wipes: wipe },
       ] as const,
   );
-  return entries.length === 0 ? {} : { actions: Object.fromEntries(entries) };
+  const check = findRepairCheck(definition);
+  return {
+    ...(entries.length > 0 && { actions: Object.fromEntries(entries) }),
+    ...(check !== undefined && { checkRepair: bind(check) }),
+  };
 }

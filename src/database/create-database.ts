@@ -604,7 +604,13 @@ function describeClients(
 }
 
 function readTolerance(definition: DatabaseDefinition): ConfiguredDatabase["tolerance"] {
-  const { failover, survives, withoutFaults, writesUntilSnapshot } = definition;
+  const { failover, repair, survives, withoutFaults, writesUntilSnapshot } = definition;
   const failoverMs = failover === "never" ? null : failover && toMilliseconds(failover);
-  return { failoverMs, survives, withoutFaults, writesUntilSnapshot };
+  return {
+    failoverMs,
+    repair: typeof repair === "object" ? "checked" : repair && toMilliseconds(repair),
+    survives,
+    withoutFaults,
+    writesUntilSnapshot,
+  };
 }

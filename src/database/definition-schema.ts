@@ -20,7 +20,7 @@ import { NETWORKS } from "../core/network.js";
 import { NODES_MAX, type ParseResult } from "../core/test-spec.js";
 import { type DescribeField, type Duration, describeByPath, toMilliseconds } from "../option.js";
 import { WORKLOADS } from "../workload/presets.js";
-import { actionsSchema } from "./actions.js";
+import { actionsSchema, repairCheck } from "./actions.js";
 import type { ClientWith } from "./database-client.js";
 import { type ClientProgram, clientProgram } from "./program-client.js";
 import { PROTOCOL_NAMES, type TemplateFields, templateFields } from "./templates/protocols.js";
@@ -307,6 +307,13 @@ const definitionFields = {
     .union(
       [z.literal("never"), timeUpTo("10m")],
       `expected a time with a unit, such as 2s, or "never"`,
+    )
+    .exactOptional(),
+  /** When an emptied node has its data again: after a time, or { until: ACTION }. Default: dumps agree. */
+  repair: z
+    .union(
+      [timeUpTo("1h"), repairCheck],
+      "expected a time with a unit, such as 30s, or { until: ACTION }",
     )
     .exactOptional(),
   ...toleranceFields,

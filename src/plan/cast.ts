@@ -161,6 +161,10 @@ export const hasPowerFailures = ({ test: { nemesis } }: PlanInput): boolean =>
   nemesis.faults.includes("damage") &&
   nemesis.params?.["damage.kinds"]?.some((kind) => kind === "lose-unsynced") === true;
 
+/** The nodes that are upgraded together. */
+export const groupUpgrades = ({ tolerance }: PlanInput["database"], nodes: readonly string[]) =>
+  tolerance.withoutFaults?.includes("mixed-versions") ? [nodes] : nodes.map((node) => [node]);
+
 export const cutOff = (cast: Cast, node: string): Fault => cut(isolate(node, cast.nodes));
 
 export const cutOutgoing = (cast: Cast, node: string): Fault =>

@@ -14,7 +14,7 @@ import { explainUnsupported } from "../../nemesis/inject/capabilities.js";
 import { createDraw, type LabelledDraw, pickOne, shuffle } from "../../nemesis/schedule/draw.js";
 import { isRegister } from "../core/test-spec.js";
 import { listEffects, POWER_FAILURE, SLOW_DISK, type Trial } from "../core/trial.js";
-import { type Cast, createCast, hasPowerFailures, type PlanInput } from "./cast.js";
+import { type Cast, createCast, groupUpgrades, hasPowerFailures, type PlanInput } from "./cast.js";
 import { buildWalk, ENDS, MANY_WRITES, RESTARTS, WAYS } from "./walk.js";
 import { LATENCIES, MOMENTS, type Step } from "./walk-text.js";
 
@@ -44,6 +44,8 @@ interface Allowed {
   readonly operations: readonly string[];
   readonly countsMessages: boolean;
   readonly hasFailover: boolean;
+  /** Whether a node keeps its data when it restarts. */
+  readonly hasFiles: boolean;
   readonly hasRegisters: boolean;
   readonly hasEdgeCases: boolean;
 }
@@ -242,8 +244,10 @@ function findAllowed(input: PlanInput, cast = createCast(input, { leader: null }
   const { againstKillingAll, failover } = cast;
   const has = (kind: string): boolean => nemesis.faults.includes(kind);
   const hasPeers = nodes.length > 1;
-  // A node that keeps its data in memory must have caught up before another one is lost.
-  const mayRestart = againstKillingAll === undefined;
+  // A node that keeps its data in memory must be known to have caught up before another one is lost.
+  const hasFiles = againstKillingAll === undefined;
+  const seesRepair = tolerance.repair !== undefined || support.operations.includes("dump");
+  const mayRestart = hasFiles || (seesRepair && hasPeers);
 
   // A slow disk harms no correct store, so a test gets it unless the user has chosen the faults.
   const [slowDisk] = WAYS["with slow disks"].faults({ away: nodes, present: [] }, 0);
@@ -259,8 +263,8 @@ function findAllowed(input: PlanInput, cast = createCast(input, { leader: null }
     kill: has("kill") && mayRestart,
     pause: has("pause") && hasPeers,
     delay: has("delay") && hasPeers,
-    [SLOW_DISK]: has("kill") && mayRestart && wantsSlowDisk && canSlowDisk,
-    [POWER_FAILURE]: hasPowerFailures(input) && mayRestart,
+    [SLOW_DISK]: has("kill") && hasFiles && wantsSlowDisk && canSlowDisk,
+    [POWER_FAILURE]: hasPowerFailures(input) && hasFiles,
   }).flatMap(([kind, isAllowed]) => (isAllowed ? kind : []));
 
   const hasRegisters = workload?.isBuiltIn === true && isRegister(workload);
@@ -270,6 +274,7 @@ function findAllowed(input: PlanInput, cast = createCast(input, { leader: null }
     // To hold messages is to cut their links.
     countsMessages: faults.includes("partition") && support.faults.countsMessages === true,
     hasFailover: mayFailOver(failover),
+    hasFiles,
     hasRegisters,
     hasEdgeCases: hasRegisters && support.hasEdgeCases === true,
   };
@@ -304,7 +309,10 @@ function restrict(lists: Lists, input: PlanInput, allowed: Allowed): Lists {
       if (name === "disconnected" && !canReset) return false;
       return nodes.length >= nodesMin && allowsAll(faults({ away: [], present: [] }, 0));
     }),
-    restarts: lists.restarts.filter((group) => group === "none" || restartAs.length > 0),
+    restarts: lists.restarts.filter(
+      (group) =>
+        group === "none" || (restartAs.length > 0 && (allowed.hasFiles || group === "one")),
+    ),
     restartAs,
     latency: lists.latency.filter((share) => share === 0 || allowed.faults.includes("delay")),
     until: lists.until.filter(allowsEnd),
@@ -381,7 +389,11 @@ export function drawWalk(input: PlanInput, cast: Cast, request: WalkRequest): Tr
     }
 
     const all = allowed.faults.includes("upgrade") ? addUpgrades(steps, input, pick) : steps;
-    const walk = buildWalk(input, { holdMs: cast.holdMs, steps: all }, cast);
+    const walk = buildWalk(
+      input,
+      { holdMs: cast.holdMs, steps: allowed.hasFiles ? all : all.map(spareOthers) },
+      cast,
+    );
     const faults = walk.actions.flatMap((one) => (one.kind === "inject" ? one.fault : []));
     const effects = listEffects(faults);
     // Without root, syncs are followed only in a trial that has nothing but power failures.
@@ -457,14 +469,25 @@ function drawStep(lists: Lists, context: StepContext): Step {
   };
 }
 
-/** Upgrades each node in a step of its own. The first one may go back before the others follow. */
+/** Changes a step so that a store in memory loses at most one node, while nothing else happens. */
+function spareOthers(step: Step): Step {
+  const { way, away, present, restarts } = step;
+  if (restarts.length > 0) return { ...step, way: "up", lagMs: undefined, action: undefined };
+  if (way !== "killed") return step;
+  return { ...step, away: [away[0]!], present: [...away.slice(1), ...present], action: undefined };
+}
+
+/**
+ * Upgrades each node in a step of its own, or all in one if the versions must not meet. The first one
+ * may go back before the others follow.
+ */
 function addUpgrades(
   steps: readonly Step[],
   { test, database }: PlanInput,
   pick: LabelledDraw,
 ): readonly Step[] {
-  const upgrades = shuffle(test.nodes, pick, "order").map(
-    (node) => ({ restartAs: "upgrade", restarts: [node] }) as const,
+  const upgrades = groupUpgrades(database, shuffle(test.nodes, pick, "order")).map(
+    (restarts) => ({ restartAs: "upgrade", restarts }) as const,
   );
   const goesBack = database.support.faults.allowsDowngrade === true && pick("back") < 0.5;
   const first = upgrades[0]!;

@@ -22,11 +22,13 @@ import {
   cutOutgoing,
   cutPower,
   FAILOVER_LIMIT_MS,
+  groupUpgrades,
   inject,
   injectAfterWrite,
   isReplaceable,
   listLinks,
   listOthers,
+  type PlanInput,
   REVERT_ALL,
   revert,
   type Subject,
@@ -299,15 +301,13 @@ export const ROLLING_UPGRADE = "rolling upgrade";
  */
 export function upgradeEachNode(
   cast: Cast,
-  {
-    nodes,
-    mayKill,
-    mayGoBack,
-  }: { readonly nodes: readonly string[]; readonly mayKill: boolean; readonly mayGoBack: boolean },
+  { test: { nodes }, database }: PlanInput,
+  { mayKill, mayGoBack }: { readonly mayKill: boolean; readonly mayGoBack: boolean },
 ): Trial {
+  const groups = groupUpgrades(database, nodes);
   const { writesUntilSnapshot, limitMs, deposedMs, againstKillingAll } = cast;
-  const change = (node: string, to: Version): readonly Action[] => [
-    inject({ f: "upgrade", who: [node], to }),
+  const change = (who: readonly string[], to: Version): readonly Action[] => [
+    inject({ f: "upgrade", who, to }),
     REVERT_ALL,
     { kind: "await-recovery" },
     wait(deposedMs),
@@ -318,8 +318,8 @@ export function upgradeEachNode(
       { kind: "load", load: { requests: "fill" } },
       awaitWrites(writesUntilSnapshot, Math.max(limitMs, SLOW_WRITE_MS * writesUntilSnapshot)),
       USUAL_LOAD,
-      ...(mayGoBack ? [...change(nodes[0]!, "new"), ...change(nodes[0]!, "previous")] : []),
-      ...nodes.flatMap((node) => change(node, "new")),
+      ...(mayGoBack ? [...change(groups[0]!, "new"), ...change(groups[0]!, "previous")] : []),
+      ...groups.flatMap((who) => change(who, "new")),
     ],
   };
   return mayKill && !againstKillingAll ? addRestart(trial, nodes) : trial;

@@ -118,7 +118,7 @@ function listVariants(input: PlanInput): ReadonlyMap<string, PlanInput> {
  * registers have single requests that are made for walks, so other workloads get all faults here too.
  */
 function shareLoad(input: PlanInput, ofSteps: readonly string[]): readonly Share[] {
-  const { workload = {}, nemesis, nodes } = input.test;
+  const { workload = {}, nemesis } = input.test;
   const hasRegisters = workload.isBuiltIn === true && isRegister(workload);
   const variants = listVariants(input);
   const effects = [...variants.keys()].filter((name) => !ofSteps.includes(name));
@@ -134,7 +134,7 @@ function shareLoad(input: PlanInput, ofSteps: readonly string[]): readonly Share
 
   const drawFaults = (cast: Cast, { number: turn, effect }: TrialRequest): Trial => {
     if (kinds.includes("upgrade")) {
-      return upgradeEachNode(cast, { nodes, mayKill: false, mayGoBack: false });
+      return upgradeEachNode(cast, input, { mayKill: false, mayGoBack: false });
     }
     if (effect === undefined) {
       const own = { ...nemesis, faults: [...new Set(kinds)] };

@@ -370,7 +370,7 @@ function listScripts(input: PlanInput, cast: Cast): readonly Candidate[] {
     }
     if (kind === "upgrade") {
       return [
-        upgradeEachNode(cast, { nodes, mayKill, mayGoBack: supported.allowsDowngrade === true }),
+        upgradeEachNode(cast, input, { mayKill, mayGoBack: supported.allowsDowngrade === true }),
       ];
     }
     if (kind === "damage" && hasPowerFailures(input)) {

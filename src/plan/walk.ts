@@ -297,6 +297,7 @@ export function listTurns(trial: Trial, place: number, input: PlanInput): readon
 }
 
 const NO_LOAD: Action = { kind: "load", load: { requests: "none" } };
+const AWAIT_RECOVERY: Action = { kind: "await-recovery" };
 const COMPETITION: Action = { kind: "load", load: { requests: "competing" } };
 
 /** Turns steps into the actions of a trial. */
@@ -332,6 +333,11 @@ function listActions(steps: readonly Step[], input: PlanInput, cast: Cast): read
     active = [...wanted.keys()];
   };
 
+  const recover = (): void => {
+    if (actions.at(-1) !== AWAIT_RECOVERY) actions.push(REVERT_ALL, AWAIT_RECOVERY);
+    active = [];
+  };
+
   for (const [i, step] of steps.entries()) {
     const way = WAYS[step.way];
     const end = ENDS[step.until];
@@ -351,6 +357,10 @@ function listActions(steps: readonly Step[], input: PlanInput, cast: Cast): read
       actions.push({ ...inject(operation!), limitMs: hasUndo ? holdMs : toMs(ANSWERS) });
       if (!hasUndo) actions.push({ ...revert(operation!), limitMs: 0 });
     };
+    // A node that restarts without its data needs all the others.
+    const empties =
+      cast.againstKillingAll !== undefined && (step.way === "killed" || step.restarts.length > 0);
+    if (empties) recover();
     operate("before");
 
     // On a link, a later delay takes the place of an earlier one. So the slow links come first.
@@ -424,10 +434,7 @@ function listActions(steps: readonly Step[], input: PlanInput, cast: Cast): read
 
     // The next takeover is measured from a whole cluster, unless these nodes stay away for it.
     const staysAway = away.every((node) => steps[i + 1]?.away.includes(node));
-    if (step.until === "takeover" || (step.until === "reads and writes" && !staysAway)) {
-      actions.push(REVERT_ALL, { kind: "await-recovery" });
-      active = [];
-    }
+    if (step.until === "takeover" || (step.until === "reads and writes" && !staysAway)) recover();
 
     operate("after");
     if (hasUndo) {
@@ -442,6 +449,7 @@ function listActions(steps: readonly Step[], input: PlanInput, cast: Cast): read
       changeTo([]);
       actions.push(revert(operation!), repeat("write", away, cast.limitMs));
     }
+    if (hasUndo || empties || changesVersion(step)) recover();
   }
   return actions;
 }

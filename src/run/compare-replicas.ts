@@ -47,7 +47,7 @@ const PAUSE_SHARE = 0.02;
  */
 const LOST_AFTER_MS = 3000;
 /** How long replicas may differ by default. A store that repairs itself every 30 s gets two turns. */
-const REPAIR_MS = 60_000;
+export const REPAIR_MS = 60_000;
 
 /** Without a dump, only the probes of this many latest attempts are looked for. */
 const PROBES_READ = 10;

@@ -45,6 +45,7 @@ const MESSAGES: { readonly [F in keyof RunEventValues]: string | null } = {
   trial: "a trial begins",
   keys: "tried to write keys while nodes were away",
   "last-keys": "the probe keys were tried at the end of an outage",
+  returned: "waited for nodes that were emptied or upgraded",
   measured: "measured the failover",
   away: "a fault has taken nodes away",
   back: null,

@@ -84,6 +84,22 @@ export interface ConnectedRun extends RunInput {
   readonly serving: readonly string[];
 }
 
+/** What the faults of a run have done to its nodes. It lasts from trial to trial. */
+export class ChangedNodes {
+  /** By the id of a fault: the nodes that it has emptied, and that nobody has waited for yet. */
+  readonly emptied = new Map<string, readonly string[]>();
+  /** The nodes that were waited for, and are not known to have their data again. */
+  readonly unrepaired = new Set<string>();
+  /** The nodes whose version has changed, and that nobody has waited for yet. */
+  readonly upgraded = new Set<string>();
+  /** The names of the actions that have succeeded. */
+  readonly succeeded = new Set<string>();
+  /** When the latest fault ended. A repair may not have been possible before. */
+  calmSinceMs = 0;
+  /** Whether a node was emptied while another was unrepaired. No later violation counts then. */
+  hasRiskedData = false;
+}
+
 /** A run whose history has begun. */
 export interface Run extends ConnectedRun {
   /** The failover is added to the baseline when a trial has measured it. */
@@ -97,6 +113,7 @@ export interface Run extends ConnectedRun {
   readonly requestsAtOnce: number;
   readonly parameters: WorkloadParameters;
   readonly tracker: RunTracker;
+  readonly changes: ChangedNodes;
   /** The load, which continues from trial to trial. */
   readonly pacer: Pacer;
   /** The time of the history at which the load began. */
@@ -241,6 +258,7 @@ export function beginRun(connected: ConnectedRun, baseline: Baseline): Run {
     requestsAtOnce,
     parameters,
     tracker,
+    changes: new ChangedNodes(),
     pacer,
     startNs: history.now(),
   };

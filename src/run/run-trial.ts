@@ -36,6 +36,7 @@ import {
   UNCOUNTED_MESSAGES,
 } from "../core/trial.js";
 import type { RequestKind } from "../workload/generator.js";
+import { awaitChangedNodes, awaitEarlierRepairs, needsQuiet } from "./changed-nodes.js";
 import { findFixedLeader, findLeader, noteLeader } from "./find-leader.js";
 import { interpret } from "./interpreter.js";
 import { probeKeys, probeLastKeys, recordBlockedKeys } from "./probe-keys.js";
@@ -68,6 +69,7 @@ export interface TrialOutcome extends Pick<TrialResult, "effective" | "outages">
 /** Runs one trial. Afterwards all faults are reverted, and the clients have stopped. */
 export async function runTrial(run: Run, trial: Trial): Promise<TrialOutcome> {
   const { name, family, aims, isWalk } = trial;
+  await awaitEarlierRepairs(run, trial);
   const watches = hasOnlyPowerFailures(trial)
     ? await Promise.all(run.system.targets.map(async (target) => target.watchSyncs?.()))
     : [];
@@ -159,6 +161,8 @@ class ActionInterpreter {
   #hasInjected = false;
   /** Set at a recovery after which the trial cannot go on. */
   #hasEndedEarly = false;
+  /** Set if that is because a node that was emptied or upgraded has not come back. */
+  #lacksNode = false;
   /** Whether the network holds all messages between the nodes. */
   #isHolding = false;
   /** Aborted when the time of the trial is over. */
@@ -268,6 +272,7 @@ class ActionInterpreter {
       // A trial that was cut short skips its actions up to the next recovery, where it ends.
       if (this.#run.signal.aborted && action.kind !== "await-recovery") continue;
       await this.#perform(action);
+      if (this.#lacksNode) return actions.slice(0, i + 1);
       if (this.#hasEndedEarly) return this.#hasInjected ? actions.slice(0, i) : actions;
     }
     return actions;
@@ -370,10 +375,23 @@ class ActionInterpreter {
       });
     }
 
-    this.#hasEndedEarly = mustEnd();
+    if (!mustEnd() && this.#faults.isCalm) await this.#awaitChangedNodes();
+
+    this.#hasEndedEarly = mustEnd() || this.#lacksNode;
     if (this.#hasInjected && !this.#hasEndedEarly) {
       this.#names = (await assignRoles(this.#run, this.#trial)).names;
     }
+  }
+
+  async #awaitChangedNodes(): Promise<void> {
+    const load = this.#load;
+    const isQuiet = needsQuiet(this.#run);
+    if (isQuiet) this.#setLoad({ requests: "none" });
+    const why = await awaitChangedNodes(this.#run, this.#untested);
+    if (isQuiet) this.#setLoad(load);
+
+    this.#lacksNode = why !== null;
+    if (why !== null) this.#untested.push({ what: `the rest of ${this.#trial.name}`, why });
   }
 
   async #inject(action: ActionOf<"inject">): Promise<void> {
@@ -671,7 +689,8 @@ class ActionInterpreter {
     if (timeline.open.length > 0) history.record("keys", keys);
     // Only a walk that measures the failover gives each takeover its whole time.
     const { isWalk, measuresFailover } = this.#trial;
-    this.#hasStalled ||= keys.blocked.length > 0 && (!isWalk || measuresFailover === true);
+    const hadWholeTime = isRequired === true || !isWalk || measuresFailover === true;
+    this.#hasStalled ||= keys.blocked.length > 0 && hadWholeTime;
 
     if (readsWithinMs !== undefined && keys.blocked.length === 0) {
       this.#hasStalled ||= await recordBlockedKeys(run, "read", readsWithinMs);

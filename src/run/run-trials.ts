@@ -176,6 +176,7 @@ async function runPickedTrials(run: Run, pickTrial: PickTrial): Promise<void> {
         !isRead ||
         run.endTrials.aborted ||
         hasUpgrades(trial) ||
+        run.changes.hasRiskedData ||
         failover?.state === "blocked" ||
         run.hasViolation?.() === true,
     });

@@ -4,6 +4,7 @@ import { findAbsentNodes } from "../../nemesis/absent-nodes.js";
 import { type Fault, listClients, type TimedFault } from "../../nemesis/fault.js";
 import { createFaultRunner, type ScheduleEvent } from "../../nemesis/run-schedule.js";
 import { numberOfClient } from "../../nemesis/system.js";
+import { noteChange } from "./changed-nodes.js";
 import type { Run } from "./run-context.js";
 
 interface RunningFault extends TimedFault {
@@ -57,6 +58,11 @@ export class TrialFaults {
     });
   }
 
+  /** Whether no fault is in effect, or on its way. */
+  get isCalm(): boolean {
+    return this.#running.size === 0;
+  }
+
   /** Whether the fault hits a node that is still coming back from an earlier one. */
   hitsReturningNode(fault: Fault): boolean {
     const listNodes = (one: Fault) => ("who" in one && one.who !== "leader" ? one.who : []);
@@ -107,7 +113,9 @@ export class TrialFaults {
 
     const clients = listClients(fault).map(numberOfClient);
     const hitsClients = phase === "begin" && clients.length > 0;
-    this.#run.history.fault(hitsClients ? { ...event, value: { ...value, clients } } : event);
+    const unrepaired = noteChange(this.#run, fault, event);
+    const more = { ...(hitsClients && { clients }), ...(unrepaired.length > 0 && { unrepaired }) };
+    this.#run.history.fault({ ...event, value: { ...value, ...more } });
     this.#run.observer.fault(event);
   }
 

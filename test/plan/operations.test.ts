@@ -110,6 +110,8 @@ test("mistakes in actions and versions are refused", async () => {
     { actions: { replace: { do: "true", wipe: true } } },
     { previous: { start: { args: ["{prot}"] } } },
     { previous: {} },
+    { repair: 30 },
+    { repair: { until: "ctl {hots}" } },
   ];
   const messages = mistakes.map((fields) =>
     load(fields).then(
@@ -131,6 +133,10 @@ test("mistakes in actions and versions are refused", async () => {
       line 1: database.previous.start: unknown placeholder {prot} (expected {name} {index} {number} {host} {port} {data} {peers} {nodes} {n1.host}, a name in "settings", or \\{ for a brace)",
       "invalid suite <dir>/kvtest.config.yaml:
       line 1: database.previous: expected start or image",
+      "invalid suite <dir>/kvtest.config.yaml:
+      line 1: database.repair: expected a time with a unit, such as 30s, or { until: ACTION }",
+      "invalid suite <dir>/kvtest.config.yaml:
+      line 1: database.repair.until: unknown placeholder {hots} (expected {name} {index} {number} {host} {port} {data} {peers} {nodes} {n1.host}, a name in "settings", or \\{ for a brace)",
     ]
   `);
 });

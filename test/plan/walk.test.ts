@@ -1,6 +1,7 @@
 /** What walks are drawn, and what they show on simulated stores. */
 
 import { expect, test } from "vitest";
+import type { Fault } from "../../nemesis/fault.js";
 import { createPlan } from "../../src/config/choose-plan.js";
 import type { ResolvedTest } from "../../src/core/resolved-test.js";
 import {
@@ -68,6 +69,24 @@ test.each([
   ["kill-all", "delay,partition,pause"],
 ])("if the definition excludes %s, walks have only %s", async (excluded, kinds) => {
   expect(listKinds(drawWalks(await planStore({ withoutFaults: [excluded, "disk"] })))).toBe(kinds);
+});
+
+test("a store in memory whose repair is known loses one node at a time, while nothing else happens", async () => {
+  const walks = drawWalks(await planStore({ withoutFaults: ["kill-all"], repair: "1s" }));
+  expect(listKinds(walks)).toBe("delay,kill,partition,pause");
+
+  for (const { actions } of walks) {
+    let sinceRecovery: Fault[] = [];
+    for (const action of actions) {
+      if (action.kind === "await-recovery") sinceRecovery = [];
+      if (action.kind !== "inject" || action.fault.f === "delay") continue;
+
+      sinceRecovery.push(action.fault);
+      if (sinceRecovery.some(({ f }) => f === "kill")) {
+        expect(sinceRecovery).toMatchObject([{ who: { length: 1 } }]);
+      }
+    }
+  }
 });
 
 test("quick walks stop no process", async () => {

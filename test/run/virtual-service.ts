@@ -4,7 +4,7 @@
  */
 
 import { expect } from "vitest";
-import type { LinkCounters, Network } from "../../nemesis/system.js";
+import type { LinkCounters, Network, System } from "../../nemesis/system.js";
 import type { Time } from "../../nemesis/time.js";
 import { createPlan } from "../../src/config/choose-plan.js";
 import { loadDatabase } from "../../src/config/load.js";
@@ -43,6 +43,8 @@ interface Circumstances {
   readonly learned?: Learned;
   /** Further fields of the definition. */
   readonly fields?: object;
+  /** What faults can do besides hitting the links. */
+  readonly system?: (time: Time) => Partial<System>;
   readonly signal?: AbortSignal;
   readonly restartNodes?: (signal: AbortSignal, time: Time) => Promise<readonly string[]>;
   readonly observer?: Partial<RunObserver>;
@@ -58,6 +60,7 @@ export async function runService(
     signal,
     learned,
     fields,
+    system,
     observer,
     restartNodes,
   }: Circumstances = {},
@@ -98,7 +101,7 @@ export async function runService(
   const cluster: ReachableCluster = {
     nodes,
     time,
-    system: { targets: nodes, network },
+    system: { targets: nodes, network, ...system?.(time) },
     endpointOf: (name, host = "clients") => ({
       name,
       host,
