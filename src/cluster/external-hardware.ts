@@ -86,7 +86,7 @@ export async function openExternalHardware(
     if (dataDisk !== null) return { description: await dataDisk.cutPower(release) };
     return (
       (await watch)?.cutPower() ??
-      keepAll("without root, other faults keep kvtest from following the syncs")
+      keepAll("without root, a disk fault keeps kvtest from following the syncs")
     );
   };
 

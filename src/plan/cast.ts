@@ -206,6 +206,8 @@ export const REVERT_ALL: Action = { kind: "revert", id: "all" };
 
 export const USUAL_LOAD: Action = { kind: "load", load: {} };
 
+export const NO_LOAD: Action = { kind: "load", load: { requests: "none" } };
+
 export const wait = (ms: number): Action => ({ kind: "sleep", ms: Math.ceil(ms) });
 
 export const awaitWrites = (count: number, limitMs?: number): Action => ({

@@ -396,8 +396,8 @@ export function drawWalk(input: PlanInput, cast: Cast, request: WalkRequest): Tr
     );
     const faults = walk.actions.flatMap((one) => (one.kind === "inject" ? one.fault : []));
     const effects = listEffects(faults);
-    // Without root, syncs are followed only in a trial that has nothing but power failures.
-    const isMixed = effect === POWER_FAILURE && effects.length > 1;
+    // Without root, syncs are followed by strace, which cannot slow a disk at the same time.
+    const isMixed = effect === POWER_FAILURE && effects.includes(SLOW_DISK);
     if (effect === undefined || (effects.includes(effect) && !isMixed)) return walk;
   }
   throw new Error(`no walk of the mix ${mix} has the fault ${effect}`);

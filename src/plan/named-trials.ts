@@ -28,6 +28,7 @@ import {
   isReplaceable,
   listLinks,
   listOthers,
+  NO_LOAD,
   type PlanInput,
   REVERT_ALL,
   revert,
@@ -274,20 +275,41 @@ const addRestart = ({ name, actions }: Trial, nodes: readonly string[]): Trial =
   actions: [...actions, kill(...nodes), wait(RESTART_MS)],
 });
 
+/** A timer may sync a write just in time, so the power fails several times. */
+const QUIET_POWER_FAILURES = 12;
+
 /** Cuts the power of all nodes, of a majority and of one, each time right after an acknowledgement. */
-export function listPowerFailures({ nodes, hasRoles, againstKillingAll }: Cast): readonly Trial[] {
+export function listPowerFailures(cast: Cast): readonly Trial[] {
+  const { nodes, hasRoles, againstKillingAll, limitMs } = cast;
   const majority = majorityOf(nodes.length);
   const groups = new Map([
     [1, "one node"],
     [majority, "a majority"],
     [nodes.length, "all nodes"],
   ]);
+
+  // A busy store may need longer for an acknowledgement than until its next sync. So all nodes also
+  // lose power after single writes. The probes of the recovery have opened their connections.
+  const write: Action = { kind: "repeat", request: "write-new", to: nodes, limitMs };
+  const again: Action[] = [
+    revert(cutPower(nodes)),
+    { kind: "await-recovery" },
+    write,
+    inject(cutPower(nodes)),
+  ];
+  const quiet = [NO_LOAD, ...Array.from({ length: QUIET_POWER_FAILURES }, () => again).flat()];
+
   return [...groups]
     .filter(([count]) => count === 1 || !againstKillingAll)
     .map(([count, whom]) => ({
       name: `power failure of ${whom}`,
       hasRoles: hasRoles || undefined,
-      actions: [...BUSY, injectAfterWrite(cutPower(nodes.slice(0, count))), USUAL_LOAD],
+      actions: [
+        ...BUSY,
+        injectAfterWrite(cutPower(nodes.slice(0, count))),
+        ...(count === nodes.length ? quiet : []),
+        USUAL_LOAD,
+      ],
     }))
     .toReversed();
 }

@@ -26,6 +26,7 @@ import {
   inject,
   injectAfterWrite,
   listLinks,
+  NO_LOAD,
   type PlanInput,
   REVERT_ALL,
   revert,
@@ -296,7 +297,6 @@ export function listTurns(trial: Trial, place: number, input: PlanInput): readon
   });
 }
 
-const NO_LOAD: Action = { kind: "load", load: { requests: "none" } };
 const AWAIT_RECOVERY: Action = { kind: "await-recovery" };
 const COMPETITION: Action = { kind: "load", load: { requests: "competing" } };
 

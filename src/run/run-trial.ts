@@ -29,8 +29,10 @@ import {
   hasAction,
   isWait,
   type Load,
+  listEffects,
   listFaults,
   listRoles,
+  POWER_FAILURE,
   type Trial,
   type TrialResult,
   UNCOUNTED_MESSAGES,
@@ -70,7 +72,7 @@ export interface TrialOutcome extends Pick<TrialResult, "effective" | "outages">
 export async function runTrial(run: Run, trial: Trial): Promise<TrialOutcome> {
   const { name, family, aims, isWalk } = trial;
   await awaitEarlierRepairs(run, trial);
-  const watches = hasOnlyPowerFailures(trial)
+  const watches = hasPowerFailure(trial)
     ? await Promise.all(run.system.targets.map(async (target) => target.watchSyncs?.()))
     : [];
   const { names, cast } = await assignRoles(run, trial);
@@ -93,14 +95,9 @@ export async function runTrial(run: Run, trial: Trial): Promise<TrialOutcome> {
   }
 }
 
-/** Syncs are watched with strace, which would be in the way of other faults. */
-function hasOnlyPowerFailures(trial: Trial): boolean {
-  const faults = listFaults([trial]);
-  return (
-    faults.length > 0 &&
-    faults.every(({ fault }) => fault.f === "damage" && fault.damage.kind === "lose-unsynced")
-  );
-}
+/** Syncs are watched with strace, which slows the nodes down. So only these trials do it. */
+const hasPowerFailure = (trial: Trial): boolean =>
+  listEffects(listFaults([trial]).map(({ fault }) => fault)).includes(POWER_FAILURE);
 
 /** The node of each role, or null if the faults name nodes and not roles. */
 type Names = ReadonlyMap<string, string> | null;
