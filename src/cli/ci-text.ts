@@ -44,7 +44,14 @@ export function formatTestResult(result: TestResult, style: Style, isVerbose = f
     verdict,
     style.columns - INDENT.length,
   );
-  const facts = [scorecard, outline?.outcomes || [], situations || [], listLogged(attempts)]
+  const replies = Object.values(outline?.replies ?? {});
+  const facts = [
+    scorecard,
+    outline?.outcomes || [],
+    situations || [],
+    replies,
+    listLogged(attempts),
+  ]
     .flat()
     .map((text) => INDENT + escapeInvisible(text));
   const head = [`${mark} ${escapeInvisible(headline)}`, ...facts].join("\n");

@@ -16,9 +16,8 @@ import {
   listSituationLines,
   listUnreached,
 } from "../../checker/run/situations.js";
-import { describeEffects, type TestedDetails } from "../../checker/run/tested.js";
+import { describeEffects } from "../../checker/run/tested.js";
 import { type Validity } from "../../checker/verdict.js";
-import { FAULT_KINDS } from "../../nemesis/fault-kinds.js";
 import { formatFindings, formatTrialTable } from "../diagnosis/diagnosis-text.js";
 import { escapeInvisible, truncate } from "../diagnosis/format.js";
 import {
@@ -36,8 +35,8 @@ import { formatChecks, paint, type Style } from "./verdict-text.js";
 export function formatSummary(run: Diagnosed, style: Style, isVerbose = false): string {
   const { verdict, violations, table, config } = run;
   const { status, verdicts } = verdict;
-  const { subject, title, reason, nextStep, scorecard, expected, untested, outcomes, reached } =
-    outlineVerdict(run);
+  const { subject, title, reason, nextStep, scorecard, expected, ...outline } = outlineVerdict(run);
+  const { untested, outcomes, reached, replies = {} } = outline;
   const field = (name: string, ...texts: readonly string[]) => formatField(name, texts, style);
   const columns = limitColumns(style);
   const isValid = status === "valid";
@@ -78,7 +77,7 @@ export function formatSummary(run: Diagnosed, style: Style, isVerbose = false): 
     // Beside a counterexample, the faults and the service would only distract.
     ...field("faults", isInvalid ? "" : faults),
     ...(isVerbose && !isInvalid ? situations.map((line) => `  ${escapeInvisible(line)}`) : []),
-    ...field("actions", ...(isValid ? listLastReplies(tested?.faults ?? []) : [])),
+    ...field("actions", ...Object.values(replies)),
     ...field("load", outcomes && outcomes + trials),
     ...field("service", statistics === null || isInvalid ? "" : summarizeAvailability(statistics)),
     ...field("not sent", statistics !== null && isVerbose ? describeUnsent(statistics) : ""),
@@ -159,12 +158,3 @@ export const formatField = (
       text === "" ? [] : wrap(escapeInvisible(text), limitColumns(style) - LABEL_COLUMNS),
     )
     .map((line, i) => `  ${(i === 0 ? name : "").padEnd(11)}${line.replaceAll("\u00a0", " ")}`);
-
-/** The last reply of each action. A store may answer an unknown path with a status of success. */
-function listLastReplies(faults: TestedDetails["faults"]): readonly string[] {
-  const actions = faults.filter(
-    ({ f, effective }) => effective === true && !FAULT_KINDS.some((kind) => kind === f),
-  );
-  const replies = new Map(actions.map(({ f, evidence }) => [f, evidence]));
-  return [...replies].map(([name, evidence]) => `${name} on ${evidence}`);
-}

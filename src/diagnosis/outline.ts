@@ -15,6 +15,7 @@ import type { Untested } from "../../checker/run/completion.js";
 import type { Reached } from "../../checker/run/situation-count.js";
 import { sumReached } from "../../checker/run/situations.js";
 import { describeOutcomes } from "../../checker/run/tested.js";
+import { FAULT_KINDS } from "../../nemesis/fault-kinds.js";
 import type { RunConfig } from "../core/test-spec.js";
 import type { NextStep } from "./advice.js";
 import { describeSubject, formatSubject } from "./describe.js";
@@ -46,6 +47,8 @@ export interface Outline {
   readonly outcomes: string;
   /** The situations that the database went through, or null if there were no faults. */
   readonly reached: Reached | null;
+  /** For a pass: the last reply of each action, by its name. Absent if it had none. */
+  readonly replies?: { readonly [action: string]: string };
 }
 
 /** The checks of unusual keys and values. */
@@ -79,7 +82,17 @@ export function outlineVerdict({ verdict, violations, config }: Diagnosed): Outl
     untested: status === "valid" ? listUntested(verdict) : [],
     outcomes: describeLoad([verdict]),
     reached: findReached([verdict]),
+    replies: status === "valid" ? findLastReplies(verdict) : undefined,
   };
+}
+
+/** A store may answer an unknown path with a status of success, which only its reply shows. */
+function findLastReplies({ verdicts }: RunVerdict): Outline["replies"] {
+  const { faults = [] } = findDetails(verdicts, "tested") ?? {};
+  const replies = faults
+    .filter(({ f, effective }) => effective === true && !FAULT_KINDS.some((kind) => kind === f))
+    .map(({ f, evidence }) => [`${f}`, `${f} on ${evidence}`] as const);
+  return replies.length === 0 ? undefined : Object.fromEntries(replies);
 }
 
 /** Sums up the situations of these runs. Returns null if none of them had faults. */

@@ -82,6 +82,9 @@ export function joinRuns(all: readonly RunSummary[], deciding: readonly RunSumma
       reached: sumReached(all.map((run) => run.outline.reached)),
       scorecard: joinWorkloads(all),
       untested: sorted.flatMap((run) => run.outline.untested),
+      replies: Object.fromEntries(
+        sorted.flatMap((run) => Object.entries(run.outline.replies ?? {})),
+      ),
       outcomes: sumOutcomes(all),
     },
   };

@@ -72,6 +72,12 @@ test.each([
   expect([exitCode, stdout.replaceAll(/\s+/g, " ")]).toEqual([2, expect.stringContaining(reply)]);
 });
 
+test("the gate shows the last reply of an action", async () => {
+  const actions = { compact: "echo no such path" };
+  const { exitCode, stdout } = await runGate({ actions }, { trials: "compact" });
+  expect([exitCode, stdout]).toEqual([0, expect.stringMatching(/compact on .*no such path/)]);
+});
+
 test("a pass shows the last reply of an action", async () => {
   const actions = { compact: "echo no such path" };
   const command = ["run", "--nemesis", "compact", "--time-limit", "1"];
