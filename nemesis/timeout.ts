@@ -2,11 +2,17 @@
 
 import { REAL_TIME, type Time } from "./time.js";
 
+/** The work has not ended in time, and may still take effect. */
+export class TimeoutError extends Error {}
+
 /** Rejects if `work` takes longer than `boundMs`. The work itself is not cancelled. */
 export async function withTimeout<T>(boundMs: number, what: string, work: Promise<T>): Promise<T> {
   let timer: NodeJS.Timeout | undefined;
   const late = new Promise<never>((_, reject) => {
-    timer = setTimeout(() => reject(new Error(`${what} took longer than ${boundMs} ms`)), boundMs);
+    timer = setTimeout(
+      () => reject(new TimeoutError(`${what} took longer than ${boundMs} ms`)),
+      boundMs,
+    );
   });
   try {
     return await Promise.race([work, late]);

@@ -13,7 +13,7 @@ import {
 import { drawNodes } from "../schedule/draw-targets.js";
 import { NAME, NODES, parseNodes } from "../schedule/target-fields.js";
 import type { InjectionResult, OperatorAction, Target } from "../system.js";
-import { poll } from "../timeout.js";
+import { poll, TimeoutError } from "../timeout.js";
 
 const fields = { name: NAME, who: NODES };
 
@@ -58,7 +58,7 @@ export const ACTION: FaultDefinition<typeof fields> = {
     begin(value);
     const { targets } = selected;
     const { undo, evidence } = await (hasUndo
-      ? hold(context, action, targets[0]!)
+      ? hold(context, { ...action, name }, targets[0]!)
       : repeat(context, action, targets));
 
     let undone: Promise<void> | undefined;
@@ -78,6 +78,8 @@ class Calls {
   successes = 0;
   /** What the latest call has reported, or why it has failed. */
   last = "did not finish";
+  /** Whether a call has timed out. Its work may then still be going on. */
+  #isInDoubt = false;
   readonly #context: InjectionContext;
   readonly #command: () => Promise<string | null>;
 
@@ -94,17 +96,25 @@ class Calls {
       this.last = report ?? "had nothing to do";
     } catch (error) {
       this.last = errorMessage(error);
+      this.#isInDoubt ||= error instanceof TimeoutError;
     }
   }
 
-  /** Databases refuse changes while they elect a leader, and shortly after another change. */
-  async callUntilDone(): Promise<boolean> {
+  /**
+   * Repeats the call, because databases refuse changes while they elect a leader, and shortly after
+   * another change. A failure is final if `acceptsRefusal` holds both before and after it.
+   */
+  async callUntilDone(acceptsRefusal = async () => false): Promise<"done" | "refused" | null> {
     const { operationTimeoutMs, time } = this.#context;
-    const attempt = async (): Promise<true | null> => {
-      if (this.successes === 0) await this.callOnce();
-      return this.successes > 0 || null;
+    const attempt = async (): Promise<"done" | "refused" | null> => {
+      if (this.successes > 0) return "done";
+
+      const wasAccepting = await acceptsRefusal();
+      await this.callOnce();
+      if (this.successes > 0) return "done";
+      return wasAccepting && !this.#isInDoubt && (await acceptsRefusal()) ? "refused" : null;
     };
-    return (await poll(operationTimeoutMs, attempt, time, INTERVAL_MS)) !== null;
+    return poll(operationTimeoutMs, attempt, time, INTERVAL_MS);
   }
 }
 
@@ -137,13 +147,16 @@ async function repeat(
 /** Why a node may exit until its action is undone. */
 const REPLACED = "an action replaces it";
 
+const REFUSED = "the healthy cluster refused them; the report has its replies";
+
 /**
  * Runs an action once, and undoes it when the fault ends. A call that has failed may still have taken
- * effect, so it is repeated until it succeeds. Only then is it known what there is to undo.
+ * effect, so it is repeated until it succeeds or a healthy system refuses it. Only then is it known
+ * what there is to undo.
  */
 async function hold(
   context: InjectionContext,
-  { run, undo, wipes }: OperatorAction,
+  { name, run, undo, wipes }: OperatorAction & { readonly name: string },
   target: Target,
 ): Promise<Running> {
   const doing = new Calls(context, () => run(target.name));
@@ -156,14 +169,23 @@ async function hold(
   };
   const retries = context.repeat([{ afterMs: INTERVAL_MS, act: retry }]);
 
+  let isRefused = false;
   return {
     async undo() {
       await retries.stop();
-      if (!(await doing.callUntilDone())) return undoing.callOnce();
+      const ending = await doing.callUntilDone(
+        async () => (await context.acceptsRefusal?.(name)) === true,
+      );
+      isRefused = ending === "refused";
+      if (isRefused) target.allowExit?.(REPLACED, 0);
+      // A command of several steps may have done the first ones.
+      if (ending !== "done") return undoing.callOnce();
 
       const killed = wipes ? await context.apply([context.nodeFault(target)], "killed") : null;
       if (wipes) await target.deleteData?.();
-      if (!(await undoing.callUntilDone())) throw new Error(`its undo failed: ${undoing.last}`);
+      if ((await undoing.callUntilDone()) === null) {
+        throw new Error(`its undo failed: ${undoing.last}`);
+      }
 
       target.allowExit?.(REPLACED, 0);
       await killed?.undo();
@@ -175,7 +197,8 @@ async function hold(
         effective,
         evidence: `${target.name}: ${doing.last}; its undo${isUndone ? "" : " failed"}: ${undoing.last}`,
         ...(effective && !isUndone && { stuck: true }),
-        ...(!(effective && isUndone) && { mayRemain: true }),
+        ...(!((effective || isRefused) && isUndone) && { mayRemain: true }),
+        ...(isRefused && { untested: [{ what: `some calls of ${name}`, why: REFUSED }] }),
       };
     },
   };

@@ -32,6 +32,11 @@ export interface InjectorOptions {
   readonly journal?: UndoJournal;
   /** Default: real time. */
   readonly time?: Time;
+  /**
+   * Whether a failure of this action now is a refusal that may be accepted: the system is healthy, and
+   * the action has other chances. Default: an action with an undo is repeated until it succeeds.
+   */
+  readonly acceptsRefusal?: (action: string) => Promise<boolean>;
 }
 
 /** The effect of a fault, until it is undone. */
@@ -74,6 +79,7 @@ export class InjectionContext {
   readonly journal: UndoJournal;
   readonly operationTimeoutMs: number;
   readonly time: Time;
+  readonly acceptsRefusal: InjectorOptions["acceptsRefusal"];
   /** The name of the action of an operator that is in progress. */
   runningAction: string | null = null;
   readonly #leaderTimeoutMs: number;
@@ -87,6 +93,7 @@ export class InjectionContext {
     this.#leaderTimeoutMs = options.leaderTimeoutMs ?? 1_000;
     this.journal = options.journal;
     this.time = options.time ?? REAL_TIME;
+    this.acceptsRefusal = options.acceptsRefusal;
   }
 
   withTimeout<T>(what: string, work: Promise<T>): Promise<T> {

@@ -7,6 +7,7 @@ import { errorMessage, invalidValue } from "../../checker/base/text.js";
 import { FAULT_KINDS } from "../../nemesis/fault-kinds.js";
 import { quoteFailure, runWithin } from "../../nemesis/host/run-program.js";
 import type { System } from "../../nemesis/system.js";
+import { TimeoutError } from "../../nemesis/timeout.js";
 import {
   type AfterStart,
   type ClusterDefinition,
@@ -142,10 +143,13 @@ export function createActions(
   listNodes: () => readonly NodeSpec[],
   options: Omit<StepOptions, "signal">,
 ): Pick<System, "actions" | "checkRepair"> {
-  const call = async (written: Command, name: string): Promise<string | null> => {
+  const call = async (
+    written: Command,
+    name: string,
+    signal: AbortSignal,
+  ): Promise<string | null> => {
     const nodes = listNodes();
     const node = nodes.find((one) => one.name === name)!;
-    const signal = AbortSignal.timeout(CALL_TIMEOUT_MS);
     if (typeof written !== "function") {
       let output = "";
       const onOutput = (text: string) => void (output = text);
@@ -167,10 +171,13 @@ export function createActions(
     if (report === null) return null;
     return typeof report === "string" ? shorten(hideSecrets(report)) : "done";
   };
-  const bind = (written: Command) => (node: string) =>
-    call(written, node).catch((error: unknown) => {
-      throw new Error(shorten(hideSecrets(errorMessage(error))));
+  const bind = (written: Command) => (node: string) => {
+    const signal = AbortSignal.timeout(CALL_TIMEOUT_MS);
+    return call(written, node, signal).catch((error: unknown) => {
+      const message = shorten(hideSecrets(errorMessage(error)));
+      throw signal.aborted ? new TimeoutError(message) : new Error(message);
     });
+  };
 
   const entries = listActions(definition).map(
     ({ name, do: run, undo, wipe }) =>

@@ -314,6 +314,15 @@ async function sendProbe(run: Run, service: Service, unanswered: Unanswered): Pr
 const RESPONSE_TIMEOUT_MS = 1000;
 const FORMED_POLL_MS = 50;
 
+/** Whether every node answers now, and a write succeeds. It is false if kvtest cannot send one. */
+export async function isHealthy({ cluster, prober, clients }: Run): Promise<boolean> {
+  const answers = cluster.nodes.map(({ name }) => cluster.isResponding(name, RESPONSE_TIMEOUT_MS));
+  if (prober === null || (await Promise.all(answers)).includes(false)) return false;
+
+  const writes = await prober.sendToEach("write", clients.homes, "routed");
+  return writes.some(({ type }) => type === "ok");
+}
+
 /** Waits until every node answers, and the nodes form a cluster again. */
 async function awaitFormed(run: Run): Promise<void> {
   const { cluster } = run;

@@ -16,6 +16,7 @@ import {
   type TrialStart,
 } from "../../checker/run/run-record.js";
 import { ANY_UPDATE } from "../../checker/run/services.js";
+import { nameFault } from "../../nemesis/fault.js";
 import { createDraw, pickOne } from "../../nemesis/schedule/draw.js";
 import { restrictFault } from "../../nemesis/schedule/restrict-fault.js";
 import { sleepUntil } from "../../nemesis/timeout.js";
@@ -149,6 +150,8 @@ class ActionInterpreter {
   readonly #untested: Remark[] = [];
   #names: Names;
   #load: Load = {};
+  /** The place of the action that is being performed. */
+  #position = 0;
   /** When the latest action was due to end. Times count from here, so that delays do not add up. */
   #dueMs: number;
   /** The writes of the current wait that nodes which are not away have acknowledged. */
@@ -184,7 +187,7 @@ class ActionInterpreter {
     };
     this.#trial = trial;
     this.#names = names;
-    this.#faults = new TrialFaults(this.#run);
+    this.#faults = new TrialFaults(this.#run, (name) => this.#comesAgain(name));
     this.#dueMs = run.time.nowMs();
 
     tracker.onWrite = ({ index, time }, node) => {
@@ -202,6 +205,12 @@ class ActionInterpreter {
 
   get #lightRate(): number {
     return FEW_REQUESTS * this.#run.test.nodes.length;
+  }
+
+  /** Whether an operator's action gets another turn, later in this trial or in other walks. */
+  #comesAgain(name: string): boolean {
+    const rest = { ...this.#trial, actions: this.#trial.actions.slice(this.#position + 1) };
+    return rest.isWalk ?? listFaults([rest]).some(({ fault }) => nameFault(fault) === name);
   }
 
   async run(): Promise<TrialOutcome> {
@@ -260,6 +269,7 @@ class ActionInterpreter {
     const { actions } = this.#trial;
 
     for (const [i, action] of actions.entries()) {
+      this.#position = i;
       if (this.#overdue.signal.aborted) return actions.slice(0, i);
       // Where keys have stayed blocked, the loss of further nodes would measure nothing.
       const isPointless = this.#hasStalled && this.#trial.measuresFailover;

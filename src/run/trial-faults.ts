@@ -5,6 +5,7 @@ import { type Fault, listClients, type TimedFault } from "../../nemesis/fault.js
 import { createFaultRunner, type ScheduleEvent } from "../../nemesis/run-schedule.js";
 import { numberOfClient } from "../../nemesis/system.js";
 import { noteChange } from "./changed-nodes.js";
+import { isHealthy } from "./recovery.js";
 import type { Run } from "./run-context.js";
 
 interface RunningFault extends TimedFault {
@@ -27,12 +28,22 @@ export class TrialFaults {
   readonly #onEnd = new Map<string, (() => void) | undefined>();
   #triggerFaults = (): void => undefined;
 
-  /** All faults end when the signal of `run` is aborted. */
-  constructor(run: Run) {
+  /**
+   * All faults end when the signal of `run` is aborted. `comesAgain` says whether the action of this
+   * name is still to be tried at another node or time.
+   */
+  constructor(run: Run, comesAgain: (action: string) => boolean) {
     this.#run = run;
     this.#runner = createFaultRunner({
       system: run.system,
-      injector: run,
+      injector: {
+        journal: run.journal,
+        time: run.time,
+        acceptsRefusal: async (name) =>
+          (comesAgain(name) || run.changes.succeeded.has(name)) &&
+          this.#running.size === 1 &&
+          isHealthy(run),
+      },
       signal: run.signal,
       startedAt: 0,
       watchWrites: (trigger) => (this.#triggerFaults = trigger),
