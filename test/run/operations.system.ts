@@ -29,20 +29,24 @@ function runGate(fields: object, run: object, bug = "", command = GATE) {
 }
 
 test.each([
-  ["compact", "compacts-to-nothing", ACTIONS],
-  ["rolling upgrade", "ignores-old-format", PREVIOUS],
-  ["power failure of all nodes", "never-syncs", { survives: ["power-failure"] }],
-  ["power failure of all nodes", "syncs-on-a-timer", { survives: ["power-failure"] }],
-  ["power failure of all nodes", "only-renames", { survives: ["power-failure"] }],
+  ["compact", ["compacts-to-nothing"], ACTIONS],
+  ["rolling upgrade", ["ignores-old-format"], PREVIOUS],
+  [
+    "power failure of all nodes",
+    ["never-syncs", "syncs-on-a-timer", "only-renames"],
+    { survives: ["power-failure"] },
+  ],
 ])(
-  "the trial %s fails a store that %s, and passes its correct twin",
-  async (trials, bug, fields) => {
+  "the trial %s fails a store that %j, and passes its correct twin",
+  async (trials, bugs, fields) => {
     const correct = await runGate(fields, { trials });
     expect(correct.exitCode, correct.stdout + correct.stderr).toBe(0);
 
-    // A timer may sync just before the power fails.
-    const broken = await repeatUntil(isInvalid, async () => runGate(fields, { trials }, bug), 1);
-    expect(broken.exitCode).toBe(1);
+    for (const bug of bugs) {
+      // A timer may sync just before the power fails.
+      const broken = await repeatUntil(isInvalid, async () => runGate(fields, { trials }, bug), 1);
+      expect(broken.exitCode, bug).toBe(1);
+    }
   },
 );
 
