@@ -211,7 +211,7 @@ export const MIXES = {
   // The order of writes and syncs.
   disk: {
     share: 0.5,
-    isAllowed: ({ faults }) => faults.includes(SLOW_DISK) || faults.includes(POWER_FAILURE),
+    isAllowed: ({ faults }) => faults.includes(SLOW_DISK),
     steps: times(3, {
       ...BUSY,
       way: ["with slow disks", "up"],
@@ -222,7 +222,20 @@ export const MIXES = {
       until: ["write"],
     }),
     isSwarm: true,
-    effects: () => [POWER_FAILURE, SLOW_DISK],
+    effects: () => [SLOW_DISK],
+  },
+  // Syncs that come after the acknowledgement. A node that stays up would make up for the others, and
+  // a timer may sync just in time, so all nodes lose power again and again.
+  power: {
+    share: 0.5,
+    isAllowed: ({ faults }) => faults.includes(POWER_FAILURE),
+    steps: times(6, {
+      ...RESTART_ALL,
+      restartAs: ["power failure"],
+      absentWrites: [0],
+      reads: [0],
+    }),
+    effects: () => [POWER_FAILURE],
   },
   // What an action or an upgrade has done to the files shows only after a restart.
   operations: {
@@ -395,10 +408,7 @@ export function drawWalk(input: PlanInput, cast: Cast, request: WalkRequest): Tr
       cast,
     );
     const faults = walk.actions.flatMap((one) => (one.kind === "inject" ? one.fault : []));
-    const effects = listEffects(faults);
-    // Without root, syncs are followed by strace, which cannot slow a disk at the same time.
-    const isMixed = effect === POWER_FAILURE && effects.includes(SLOW_DISK);
-    if (effect === undefined || (effects.includes(effect) && !isMixed)) return walk;
+    if (effect === undefined || listEffects(faults).includes(effect)) return walk;
   }
   throw new Error(`no walk of the mix ${mix} has the fault ${effect}`);
 }

@@ -403,7 +403,17 @@ function listActions(steps: readonly Step[], input: PlanInput, cast: Cast): read
       }
       changeTo(faults, injectAfterWrite);
     } else {
+      // A power failure drops only the latest writes, so a whole cluster acknowledges one just before.
+      const cutsPower = restart !== null && step.restartAs === "power failure" && step.way === "up";
+      if (cutsPower) {
+        recover();
+        actions.push(repeat("write-new", nodes, limitMs));
+      }
       if (restart !== null) changeTo([...faults, restart]);
+      // A pass needs a request during a fault, and the walk may have no other fault.
+      if (cutsPower) {
+        actions.push({ kind: "send", request: "read", to: who, count: 1, limitMs: toMs(ANSWERS) });
+      }
       changeTo(faults);
     }
 

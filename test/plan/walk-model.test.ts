@@ -36,9 +36,9 @@ function forAllWalks(check: (walk: Trial, resolved: ResolvedTest) => void): void
   const examples = tests.map((_, i): [number, number, boolean] => [i, i, false]);
   fc.assert(property, { numRuns: tests.length + rounds(400), examples });
 
-  // Slow disks need a program that this machine may lack.
+  // Slow disks and power failures need a program that this machine may lack.
   expect([...seen]).toEqual(
-    expect.arrayContaining(Object.keys(MIXES).filter((one) => one !== "disk")),
+    expect.arrayContaining(Object.keys(MIXES).filter((one) => one !== "disk" && one !== "power")),
   );
 }
 

@@ -50,6 +50,15 @@ test.each([
   },
 );
 
+test("every gate of a store that promises it cuts the power of all nodes after single writes", async () => {
+  const fields = { survives: ["power-failure"] };
+  const correct = await runGate(fields, { trials: "power" }, "", [...GATE, "--for", "1s"]);
+  expect(correct.exitCode, correct.stdout).toBe(0);
+
+  const run = async () => runGate(fields, { trials: "power" }, "syncs-on-a-timer");
+  expect((await repeatUntil(isInvalid, run, 1)).exitCode).toBe(1);
+});
+
 test("the story of a walk names its actions and the version of each node", async () => {
   const faults = [
     "walk with waits of 3000ms",
