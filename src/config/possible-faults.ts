@@ -143,8 +143,14 @@ function canInject({ test, database, workload }: FaultTarget, options: GivenOpti
 /** What the user expects holds under any fault. The promises of a database may not. */
 function expectsSomethingUnder({ database, workload, loaded }: FaultTarget, kind: string): boolean {
   const isStated = (loaded.options["expect"] ?? database.defaults["expect"]) !== undefined;
-  if (isStated || loaded.expectsMore || loaded.checkers.length > 0 || workload.check === undefined)
+  if (
+    isStated ||
+    loaded.expectsMore ||
+    loaded.checkers.length > 0 ||
+    workload.check === undefined
+  ) {
     return true;
+  }
 
   const promised = chooseExpectedChecks({ database, workload, faults: [kind] }, undefined, []);
   return promised.expectedChecks.length > 0;

@@ -557,9 +557,10 @@ export function buildFailures(
   cast: Cast,
   groups: readonly (readonly string[])[],
 ): Trial | null {
-  const { faults } = findAllowed(input);
+  const { faults, hasFiles } = findAllowed(input);
+  // No store in memory could keep its data if these groups were killed.
   const kinds = { killed: "kill", paused: "pause", "cut off": "partition" };
-  const way = findKey(kinds, (kind) => faults.includes(kind));
+  const way = findKey(kinds, (kind) => faults.includes(kind) && (hasFiles || kind !== "kill"));
   if (way === undefined || groups.length === 0) return null;
 
   const rest = { way, absentWrites: 0, until: "reads and writes" } as const;

@@ -3,9 +3,12 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { SHARES } from "../../src/batch/sweep/plan-sweep.js";
 import { renderSweep } from "../../src/batch/sweep/sweep-page.js";
 import { describeSweep, formatSweepTable, listNotes } from "../../src/batch/sweep/sweep-text.js";
 import type { Guarantees } from "../../src/core/guarantees.js";
+import { listFaults } from "../../src/core/trial.js";
+import { drawTrial } from "../../src/plan/shares.js";
 import { freshDir } from "../cli/kvtest.js";
 import { longTest } from "../support/long-tests.js";
 import { plan, play, report, type Store } from "./play-sweep.js";
@@ -238,6 +241,18 @@ test("a sweep tests the power failures that a definition promises to survive, or
   expect(whole.shares.flatMap(({ effects }) => effects)).toContain("power failure");
   const { untested } = await planFirst({ nemesis: "partition" });
   expect(untested.map(({ what }) => what)).toContain("power-failure");
+});
+
+test("to see what a store in memory survives, its nodes are paused and not killed", async () => {
+  const listKinds = async (fields: object) => {
+    const { settings } = await plan({ db: defineStore({ repair: "1s", ...fields }) });
+    const { shares, resolved } = settings[0]!;
+    const share = shares.find(({ name }) => name.endsWith(SHARES.moreDown))!;
+    const walk = "own" in share ? [drawTrial(resolved, share.own, { number: 0 })] : [];
+    return [...new Set(listFaults(walk).map(({ fault }) => fault.f))];
+  };
+  expect(await listKinds({})).toEqual(["kill"]);
+  expect(await listKinds({ withoutFaults: ["kill-all"] })).toEqual(["pause"]);
 });
 
 test.each<[string, Record<string, unknown>, readonly (keyof Guarantees)[]]>([

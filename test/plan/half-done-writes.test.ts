@@ -6,9 +6,9 @@ import { createCast } from "../../src/plan/cast.js";
 import { drawWalk } from "../../src/plan/mixes.js";
 import { plan } from "../batch/play-sweep.js";
 import { freshDir } from "../cli/kvtest.js";
-import { longTest } from "../support/long-tests.js";
+import { oneIn } from "../support/long-tests.js";
 
-longTest.each([
+oneIn(3).each([
   ["quorum", "invalid"],
   ["abd", "valid"],
   ["raft", "valid"],

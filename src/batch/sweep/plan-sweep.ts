@@ -18,7 +18,6 @@ import { quoteArgument } from "../../core/quote-argument.js";
 import type { ResolvedTest, TestSource } from "../../core/resolved-test.js";
 import { hideInCommand, hideInOptions } from "../../core/secrets.js";
 import { isRegister } from "../../core/test-spec.js";
-import { SLOW_DISK } from "../../core/trial.js";
 import { UsageError } from "../../core/usage-error.js";
 import { duration, type Given, integer, parseValue } from "../../option.js";
 import { createCast } from "../../plan/cast.js";
@@ -69,7 +68,12 @@ export const MEASURING_TIME = "3s";
 const PROBLEMS_MAX = 20;
 
 /** The mixes that a sweep leaves to a gate, because they take long and hardly depend on a quorum. */
-const LEFT_OUT = { bulk: "snapshots", long: "long outages", data: "unusual data" };
+const LEFT_OUT = {
+  bulk: "snapshots",
+  long: "long outages",
+  data: "unusual data",
+  disk: "slow disks",
+};
 /** Blocked keys are a result here, so the walks of `SHARES` take the place of the takeovers. */
 const MIXES = ["all", ...["takeovers", ...Object.keys(LEFT_OUT)].map((name) => `not ${name}`)];
 
@@ -312,10 +316,7 @@ function listWalks(resolved: ResolvedTest, index: number): readonly SubjectShare
       return { name: nameShare({ index }, name), share: 0, effects: [], resolved, own };
     });
 
-  // Slow disks are for the order of writes within one node. Power failures are a promise.
-  const ofMixes = joinShares([{ prefix: nameShare({ index }, ""), resolved, weight: 1 }])
-    .filter(({ effects }) => effects.join() !== SLOW_DISK)
-    .map((share) => ({ ...share, effects: share.effects.filter((one) => one !== SLOW_DISK) }));
+  const ofMixes = joinShares([{ prefix: nameShare({ index }, ""), resolved, weight: 1 }]);
   return [...ofFailures, ...ofMixes].map((share) => ({ ...share, subject: String(index) }));
 }
 
@@ -329,7 +330,7 @@ function listUntested({ test, database }: ResolvedTest, isChosen: boolean): read
     ...explain("the options name other faults", omitted ? [] : survives),
     ...explain(
       "withoutFaults has kill-all",
-      excluded.includes("kill-all") ? ["kills in walks"] : [],
+      excluded.includes("kill-all") ? ["killing all nodes"] : [],
     ),
     ...explain("kvtest ci does that", isChosen ? [] : Object.values(LEFT_OUT)),
   ];
