@@ -68,6 +68,10 @@ export async function recordBlockedKeys(
   return blocked.length > 0;
 }
 
+/** Whether every probe key is served at the first try. It records nothing. */
+export const servesEveryKey = async (run: Run, kind: OperationKind): Promise<boolean> =>
+  (await sendProbes(run, kind, () => 0)).pending.length === 0;
+
 async function sendProbes(
   run: Run,
   kind: OperationKind,

@@ -22,7 +22,6 @@ import {
 import { listSilentNodes } from "../../checker/run/services.js";
 import { countSituations, LONG_MS, listMissed } from "../../checker/run/situations.js";
 import { findStatedFailover } from "../core/database.js";
-import { shorten } from "../core/exchange-text.js";
 import {
   hasUpgrades,
   listEffects,
@@ -35,6 +34,7 @@ import {
 import { wait } from "../plan/cast.js";
 import { createNumbering } from "../plan/written-plan.js";
 import { measureBaseline } from "./baseline.js";
+import { servesEveryKey } from "./probe-keys.js";
 import { PROBE_KEYS } from "./prober.js";
 import { readBack, readBackAll } from "./read-back.js";
 import { beginRun, connectClients, prepareRun, type Run, type RunInput } from "./run-context.js";
@@ -196,21 +196,17 @@ async function describeServices(
 }
 
 /** Why keys may have been blocked in this outage, other than for the nodes that were away. */
-async function findOtherCause(
-  { readHistory, prober, clients }: Run,
-  { to, fromMs, toMs, lastKeys }: Outage,
-): Promise<string | null> {
-  const soFar = readHistory?.();
+async function findOtherCause(run: Run, outage: Outage): Promise<string | null> {
+  const { to, fromMs, toMs } = outage;
+  const soFar = run.readHistory?.();
   const record = soFar && readRunRecord(soFar);
   const wait = { index: to, time: 1e6 * toMs, waitedMs: toMs - fromMs };
   const ofMachine = record ? blameMachine(record, wait) : null;
-  const [key] = lastKeys.find(({ kind }) => kind === "read")?.blocked ?? [];
-  if (ofMachine !== null || key === undefined) return ofMachine;
+  if (ofMachine !== null) return ofMachine;
 
-  // The control: the nodes are back, and the key has not been written since.
-  const answers = await prober!.sendToEach("read", clients.homes, "direct", key);
-  if (answers.some(({ type }) => type === "ok")) return null;
-  return `a key could not be read with all nodes up either: ${shorten(answers[0]!.error ?? "")}`;
+  // The control: the nodes are back, and the probe keys have not been written since.
+  const kind = describeService(outage)[0]!.blocked!;
+  return (await servesEveryKey(run, kind)) ? null : `some ${kind}s failed with all nodes up too`;
 }
 
 /** The list is empty if the probes have not tried every key. */
