@@ -1,6 +1,7 @@
 /** Audits a few runs, and shows that the audit notices false statements. */
 
 import { beforeAll, describe, expect, test } from "vitest";
+import { longTest } from "../support/long-tests.js";
 import { rounds } from "../support/rounds.js";
 import { auditOutput, auditRuns } from "./audit.js";
 import { type Output, produceOutput } from "./output.js";
@@ -14,7 +15,7 @@ test("kvtest says nothing false about a few simulated runs and their twins", asy
   expect(tallies.length).toBeGreaterThanOrEqual(20);
 });
 
-test.each([
+longTest.each([
   ["a correct store", { mode: "raft" }, true],
   ["a store with two leaders", { failover: "naive", writeQuorum: 0 }, false],
 ])("kvtest says nothing false about the walks of %s", async (_, store, isCorrect) => {

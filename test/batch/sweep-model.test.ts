@@ -4,7 +4,12 @@ import * as fc from "fast-check";
 import { beforeAll, expect, test } from "vitest";
 import type { PlannedSweep } from "../../src/batch/sweep/plan-sweep.js";
 import { formatSweepTable } from "../../src/batch/sweep/sweep-text.js";
+import { runResolvedTest } from "../../src/harness/run-test.js";
+import { createCast } from "../../src/plan/cast.js";
+import { drawWalk } from "../../src/plan/mixes.js";
 import { listTrialRecords, type SearchRecord } from "../../src/search/records.js";
+import { freshDir } from "../cli/kvtest.js";
+import { longTest } from "../support/long-tests.js";
 import { rounds } from "../support/rounds.js";
 import { CHECKS, plan, play, ROWS, report, type Store, WALK_MS } from "./play-sweep.js";
 
@@ -118,4 +123,30 @@ test("a candidate gets the most walks, and a setting with nothing left to violat
   );
   expect(candidate).toBeGreaterThan(3 * refuted!);
   expect(refuted).toBeGreaterThan(none!);
+});
+
+// A write that failed may be on one node only. Majorities alone do not hide that from the readers.
+longTest.each([
+  ["quorum", "invalid"],
+  ["abd", "valid"],
+  ["raft", "valid"],
+])("in a busy walk, the majorities of %s are %s", async (mode, status) => {
+  const { settings } = await plan({
+    simulate: true,
+    mode,
+    nodes: "3",
+    writeQuorum: mode === "quorum" ? "2" : undefined,
+    expect: "linearizable",
+  });
+  const { resolved } = settings[0]!;
+  const cast = createCast(resolved, { leader: null });
+  const trial = drawWalk(resolved, cast, { mix: "busy", number: 0, isAimed: true });
+  const { verdict } = await runResolvedTest(resolved, {
+    out: freshDir(),
+    pickTrial: async (ended) => (ended === null ? { trial } : null),
+  });
+  const { status: found, because } = verdict.verdicts.find(
+    ({ checker }) => checker === "linearizable",
+  )!;
+  expect(found, because).toBe(status);
 });

@@ -49,7 +49,7 @@ longTest.each(SERIES.slice(0, 3))(
   },
 );
 
-test("a walk empties no further node if writes do not go on", async () => {
+longTest("a walk empties no further node if writes do not go on", async () => {
   const [, fields, options, mirror] = SERIES[2]!;
   const stuck = { ...mirror, stopsWriting: true };
   const { verdict, emptied } = await runMirror(stuck, fields, {
@@ -89,7 +89,7 @@ longTest("without a dump or a repair, a loss after several wipes is unknown", as
   ]);
 });
 
-test("a written schedule waits for no repair, so its loss is unknown", async () => {
+longTest("a written schedule waits for no repair, so its loss is unknown", async () => {
   const faults = "at 1s kill n1 for 100ms; at 2s kill n2 for 100ms; at 3s kill n3 for 100ms";
   const { verdict } = await runMirror({ isInMemory: true, repairMs: 20_000 }, IN_MEMORY, {
     faults,
@@ -132,7 +132,7 @@ longTest.each([
   );
 });
 
-test("if the definition excludes mixed versions, all nodes are upgraded at once", async () => {
+longTest("if the definition excludes mixed versions, all nodes are upgraded at once", async () => {
   const fields = { ...PREVIOUS, withoutFaults: ["mixed-versions"] };
   const { verdict, upgraded } = await runMirror({ dropsMixed: () => true }, fields, UPGRADE);
   expect([verdict.status, upgraded]).toEqual(["valid", ["n1", "n2", "n3"]]);

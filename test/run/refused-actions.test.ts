@@ -25,7 +25,7 @@ async function replaceEach(findError: (node: string, ms: number) => Error | null
 const refuseAt = (leader: string) => (node: string) =>
   node === leader ? new Error("a leader cannot remove itself") : null;
 
-test.each([
+longTest.each([
   ["n1", ["n2", "n3"]],
   ["n3", ["n1", "n2"]],
 ])("if %s refuses, the others are replaced at once, and the pass says so", async (node, others) => {
