@@ -81,9 +81,9 @@ test("of equally safe settings, the one that survives the most comes first, and 
   expect(await recommend({ survives: 3, needs: "n1" }, { ms: 9 }, { survives: 0 })).toBe(1);
 });
 
-test("a sweep says if it cannot tell two settings apart by their speed", async () => {
+test("a sweep says if two settings do not clearly differ in speed", async () => {
   const { text } = await sweep({ writeQuorum: "1..3" }, [{ ms: 100 }, { ms: 103 }, { ms: 150 }]);
-  expect(text).toContain("cannot be told apart from that of W=2;");
+  expect(text).toContain("difference in speed from W=2 was measured");
 });
 
 test("a guarantee that one setting breaks counts for no other", async () => {

@@ -86,7 +86,7 @@ export function recommendSetting(
       : `${name} is the best setting in which no violation of that was seen, which does not make it safe.`,
     isProven && chosen.assumes,
     alike.length > 0 &&
-      `Its speed cannot be told apart from that of ${formatList(alike)}; a longer --time-limit measures more.`,
+      `No clear difference in speed from ${formatList(alike)} was measured; try a longer --time-limit.`,
     interrupted && "The sweep was interrupted, so this may still be refuted.",
     ...reasons,
   ];
