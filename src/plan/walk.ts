@@ -360,7 +360,10 @@ function listActions(steps: readonly Step[], input: PlanInput, cast: Cast): read
     // A node that restarts without its data needs all the others.
     const empties =
       cast.againstKillingAll !== undefined && (step.way === "killed" || step.restarts.length > 0);
-    if (empties) recover();
+    // A node that is still starting cannot shut down in order, so a whole cluster first recovers.
+    const shutsDown =
+      step.way === "up" && step.restarts.length > 0 && step.restartAs === "graceful restart";
+    if (empties || shutsDown) recover();
     operate("before");
 
     // On a link, a later delay takes the place of an earlier one. So the slow links come first.

@@ -73,6 +73,7 @@ test("a member is removed only while it is away, and is back before the next ste
       if (action.kind === "inject") active.add(action.id);
       if (action.kind !== "revert") continue;
 
+      if (action.id === "all") active.clear();
       active.delete(action.id);
       if (action.id.includes("replace")) {
         expect([active.size, action.limitMs]).toEqual([0, undefined]);

@@ -5,7 +5,7 @@ import { beforeAll, expect, test } from "vitest";
 import type { Fault } from "../../nemesis/fault.js";
 import type { ResolvedTest } from "../../src/core/resolved-test.js";
 import { listEffects, listFaults, type Trial } from "../../src/core/trial.js";
-import { createCast } from "../../src/plan/cast.js";
+import { createCast, REVERT_ALL } from "../../src/plan/cast.js";
 import { drawWalk, listMixes, MIXES } from "../../src/plan/mixes.js";
 import { buildWalk, listTurns, readWalk } from "../../src/plan/walk.js";
 import { formatWalk, type Step } from "../../src/plan/walk-text.js";
@@ -95,6 +95,8 @@ function replay({ actions }: Trial) {
     if (action.kind === "inject") {
       active.set(action.id, action.fault);
       killed.push(...describeFaults([action.fault]).down);
+    } else if (action === REVERT_ALL) {
+      active.clear();
     } else if (action.kind === "revert") {
       expect(active.delete(action.id), "only a fault that is in effect is reverted").toBe(true);
     } else if (action.kind === "send" && action.request === "read-latest") {

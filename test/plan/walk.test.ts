@@ -1,6 +1,6 @@
 /** What walks are drawn, and what they show on simulated stores. */
 
-import { expect, test } from "vitest";
+import { assert, expect, test } from "vitest";
 import type { Fault } from "../../nemesis/fault.js";
 import { createPlan } from "../../src/config/choose-plan.js";
 import type { ResolvedTest } from "../../src/core/resolved-test.js";
@@ -15,6 +15,8 @@ import { findReached } from "../../src/diagnosis/outline.js";
 import { runResolvedTest } from "../../src/harness/run-test.js";
 import { createCast } from "../../src/plan/cast.js";
 import { drawWalk, listMixes, type MixName } from "../../src/plan/mixes.js";
+import { buildWalk } from "../../src/plan/walk.js";
+import { parseWalk } from "../../src/plan/walk-text.js";
 import { planReference, unfoldPlan } from "../config/plan-test.js";
 import { longTest } from "../support/long-tests.js";
 import { planStore } from "./plan-store.js";
@@ -87,6 +89,22 @@ test("a store in memory whose repair is known loses one node at a time, while no
       }
     }
   }
+});
+
+test("a cluster that is shut down has recovered from its earlier restart, however slowly it starts", async () => {
+  const steps = ["restart", "graceful restart"].map(
+    (how) => `n1 up, under load, ${how} n1 n2 n3, until write at n2 n3`,
+  );
+  const resolved = await planStore({});
+  const walk = parseWalk(["walk with waits of 100ms", ...steps], resolved.test.nodes);
+  assert(walk.ok);
+
+  const kinds = buildWalk(resolved, walk.value).actions.map(({ kind }) => kind);
+  expect(kinds.filter((kind) => kind === "inject" || kind === "await-recovery")).toEqual([
+    "inject",
+    "await-recovery",
+    "inject",
+  ]);
 });
 
 test("quick walks stop no process", async () => {
