@@ -123,7 +123,8 @@ export function enterBoundary(boundary: FileBoundary): readonly string[] {
   // The folder may have copies of private files.
   fs.chmodSync(files, 0o700);
 
-  // These functions add the mounts of the root directory to `table`.
+  // These functions add the mounts of the root directory to `table`. Another program may remove a
+  // file or a folder before it is mounted. With "nofail" it is then empty, and the boundary holds.
   const table: MountLine[] = [];
   const bind = (from: string, path: string, how = "rbind") =>
     table.push([from, join(root, path), "none", `${how},X-mount.mkdir`]);
@@ -131,7 +132,7 @@ export function enterBoundary(boundary: FileBoundary): readonly string[] {
   const show = (from: string, path: string): void => {
     const source = resolveLinks(from);
     shown.push(source);
-    bind(join(MACHINE, source), path);
+    bind(join(MACHINE, source), path, "rbind,nofail");
   };
 
   const overlay = (lowers: readonly string[], path: string): void => {
@@ -143,7 +144,9 @@ export function enterBoundary(boundary: FileBoundary): readonly string[] {
     if (!exists(upper)) fs.symlinkSync(join("../../files", path), upper);
 
     const names = lowers.map((lower, i) => {
-      table.push([lower, join(folder, "work/table", `${id}-${i}`), "none", "bind,X-mount.mkdir"]);
+      const how = lowers === layers ? "bind" : "bind,nofail";
+      const target = join(folder, "work/table", `${id}-${i}`);
+      table.push([lower, target, "none", `${how},X-mount.mkdir`]);
       return `table/${id}-${i}`;
     });
     const options = `userxattr,index=off,nosuid,nodev,lowerdir=${names.join(":")},upperdir=${id}/upper,workdir=${id}/work`;
@@ -171,9 +174,10 @@ export function enterBoundary(boundary: FileBoundary): readonly string[] {
 
     if (kind === "empty") return void bind(own, path, "bind");
     if (kind === "write") return void bind(from, path);
-    if (kind === "read" || isFile || fs.lstatSync(from).isSymbolicLink()) return show(from, path);
+    const stats = fs.lstatSync(from, { throwIfNoEntry: false });
+    if (kind === "read" || stats?.isDirectory() !== true) return show(from, path);
 
-    fs.chmodSync(own, fs.statSync(from).mode | 0o700);
+    fs.chmodSync(own, stats.mode | 0o700);
     const below = points.filter((point) => point !== from && isWithin(point, from));
     if (below.length === 0) return overlay([from], path);
 

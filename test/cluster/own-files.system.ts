@@ -4,10 +4,11 @@
  */
 
 import { execFileSync } from "node:child_process";
-import { cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { cpSync, mkdirSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
 import { explainNoDataDisk } from "../../nemesis/host/data-disk.js";
+import { enterBoundary } from "../../nemesis/host/file-boundary.js";
 import { listOwnFiles } from "../../nemesis/host/files.js";
 import { freshDir, kvtest, kvtestHere, program } from "../cli/kvtest.js";
 import { HAS_NAMESPACES, kvtestAsUser, shellAsUser } from "../cli/ordinary-user.js";
@@ -209,3 +210,18 @@ test.runIf(HAS_NAMESPACES)(
     expect(log.match(/(?<=^wrote ).*/gm)).toEqual(["/dev/shm/new", "/var/tmp/new", "new"]);
   },
 );
+
+test.runIf(HAS_NAMESPACES)("the boundary holds if files go just before they are mounted", () => {
+  const home = createHome({ "folder/file": "", file: "" });
+  const gone = ["folder", "file"].map((name) => join(home, name));
+  const copies = gone.map((path) => ({ kind: "copy", path }) as const);
+  const [command, ...words] = enterBoundary({
+    folder: freshDir(),
+    mounts: [{ kind: "empty", path: home }, ...copies],
+    cwd: home,
+  });
+  for (const path of gone) rmSync(path, { recursive: true });
+
+  execFileSync(command!, [...words, "touch", "folder/new"]);
+  expect(readdirSync(home)).toEqual(["store.mjs"]);
+});
