@@ -33,6 +33,10 @@ test.runIf(HAS_NAMESPACES)(
   async () => {
     const dir = freshDir();
     cpSync(join(repoRoot, "test/cluster/fixture/semi-sync"), dir, { recursive: true });
+    // Followers that diverge would explain the stale reads, which would then get no sentence.
+    const compose = join(dir, "docker-compose.yml");
+    const ordered = "ROLE: follower, KEEPS_ORDER: 1";
+    writeFileSync(compose, readFileSync(compose, "utf8").replace("ROLE: follower", ordered));
     const init = await kvtestAsUser(
       ["init", "--set", "failover=never", "--set", "compose.programs=machine", ...REQUESTS],
       dir,
