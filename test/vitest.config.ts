@@ -8,7 +8,7 @@ import { availableParallelism } from "node:os";
 import { fileURLToPath } from "node:url";
 import { defaultExclude, defineConfig, type TestUserConfig } from "vitest/config";
 import { DefaultReporter, type TestModule } from "vitest/node";
-import { hasAllRounds } from "./support/rounds.js";
+import { hasAllTests } from "./support/rounds.js";
 
 const BROKEN_STORES = "test/run/broken-stores.system.ts";
 /** These files test the package as a user gets it, with its declarations. */
@@ -30,11 +30,20 @@ const PURE_TESTS = [
   "test/reference/server/{protocol,quorum}/**/*.test.ts",
 ];
 
-/** These files search for planted bugs or estimate a probability. They run only with all rounds. */
+/** These files search for planted bugs or estimate a probability. `npm test` leaves them out. */
 const SEARCHES = [
   "test/batch/{lucky-reruns,planted}.test.ts",
   "test/reference/server/hunt/bugs.test.ts",
 ];
+
+/**
+ * Extra certificates make each start of Node.js cost up to four times as much, and tests start
+ * thousands of processes. Only the tests that install packages need them.
+ */
+const WITHOUT_CERTIFICATES = {
+  NODE_EXTRA_CA_CERTS: "",
+  CERTIFICATES_OF_NPM: process.env["NODE_EXTRA_CA_CERTS"] ?? "",
+};
 
 const SHARED_OPTIONS = {
   // Processes, because the command line changes the working directory.
@@ -74,8 +83,6 @@ const COMPUTING_OPTIONS = {
   env: {
     NODE_OPTIONS: `${process.env["NODE_OPTIONS"] ?? ""} --require ${JSON.stringify(PRELOAD)}`,
     FLAGS_OF_SHORT_RUNS: [...OPTIMIZE_LATER, NO_INLINING].join(" "),
-    // These tests stay on this machine, and extra certificates delay each start of Node.js by 0.1 s.
-    NODE_EXTRA_CA_CERTS: "",
     // A variable with words of kvtest, for own-words.test.ts. It must be set before modules load.
     JOB_NAME: "2 operations on 1 key",
   },
@@ -102,16 +109,29 @@ const UNIT: TestUserConfig = {
         ...COMPUTING_OPTIONS,
         name: "unit",
         include: ["test/**/*.test.ts"],
-        exclude: [...defaultExclude, ...(hasAllRounds ? [] : SEARCHES)],
+        exclude: [...defaultExclude, ...(hasAllTests ? [] : SEARCHES)],
         execArgv: [...SHARED_OPTIONS.execArgv, NO_INLINING],
       },
     },
   ],
 };
 
+/** The share of the random cases in the system tests. The soak has all of them. */
+const SYSTEM_ROUNDS = "0.25";
+
+/** The files of which `npm test` runs only a part, with every test and this share of the cases. */
+const includeAllTests = (rounds: string) => ({
+  test: {
+    ...COMPUTING_OPTIONS,
+    name: "all tests",
+    include: [...SAMPLED, ...SEARCHES],
+    env: { ...COMPUTING_OPTIONS.env, ROUNDS: rounds },
+  },
+});
+
 /**
  * `npm run test:system`: real databases, browsers, hosts, containers, faults on real processes, and
- * all random rounds.
+ * the tests that `npm test` leaves out.
  */
 const SYSTEM: TestUserConfig = {
   // More than two cores: tests with processes often wait.
@@ -119,14 +139,7 @@ const SYSTEM: TestUserConfig = {
   globalSetup: TEMPORARY_FOLDER,
   teardownTimeout: 60_000,
   projects: [
-    {
-      test: {
-        ...COMPUTING_OPTIONS,
-        name: "all rounds",
-        include: [...SAMPLED, ...SEARCHES],
-        env: { ...COMPUTING_OPTIONS.env, ROUNDS: "1" },
-      },
-    },
+    includeAllTests(SYSTEM_ROUNDS),
     {
       // The commands of the manual are the longest file. Projects begin in the order of their names,
       // so in this one it does not run alone at the end.
@@ -186,6 +199,7 @@ const SOAK: TestUserConfig = {
         testTimeout: 3_600_000,
       },
     },
+    includeAllTests(process.env["ROUNDS"] ?? "1"),
   ],
 };
 
@@ -193,5 +207,5 @@ const SUITES: Record<string, TestUserConfig> = { system: SYSTEM, corpus: CORPUS,
 
 export default defineConfig(({ mode }) => ({
   // Vitest would pass the mode on to every program that a test starts, as the variable MODE.
-  test: { ...(SUITES[mode] ?? UNIT), env: { MODE: "test" } },
+  test: { ...(SUITES[mode] ?? UNIT), env: { MODE: "test", ...WITHOUT_CERTIFICATES } },
 }));

@@ -46,9 +46,10 @@ test.runIf(HAS_NAMESPACES).each([
       "npm_config_audit=false",
       `npm_config_prefix=${home}/global`,
       "npm_config_update_notifier=false",
+      `NODE_EXTRA_CA_CERTS=${process.env["CERTIFICATES_OF_NPM"]}`,
     ];
     for (const [name, value] of Object.entries(process.env)) {
-      if (/^(?:NODE_EXTRA_CA_CERTS|\w+_proxy)$/i.test(name)) env.push(`${name}=${value}`);
+      if (/^\w+_proxy$/i.test(name)) env.push(`${name}=${value}`);
     }
     const shell = async (script: string): Promise<string> => {
       const { exitCode, stdout, stderr } = await shellAsUser(

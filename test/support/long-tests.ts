@@ -5,7 +5,7 @@
  */
 
 import { test } from "vitest";
-import { hasAllRounds } from "./rounds.js";
+import { hasAllTests } from "./rounds.js";
 
 /**
  * `oneIn(3).each` is `test.each` for a table in which each row takes another input through the same
@@ -13,7 +13,7 @@ import { hasAllRounds } from "./rounds.js";
  */
 export function oneIn(step: number) {
   const each = (rows: readonly unknown[]) =>
-    test.each(rows.filter((_, index) => hasAllRounds || index % step === 0));
+    test.each(rows.filter((_, index) => hasAllTests || index % step === 0));
   // The rows are passed on unchanged, so all overloads of vitest hold.
   return { each: each as typeof test.each };
 }
@@ -25,5 +25,5 @@ const leaveOut = (): void => {};
  * rather than skipped, because a skipped test means that the machine lacks something.
  */
 export const longTest = (
-  hasAllRounds ? test : Object.assign(leaveOut, { each: () => leaveOut })
+  hasAllTests ? test : Object.assign(leaveOut, { each: () => leaveOut })
 ) as ((name: string, body: () => void | Promise<void>) => void) & Pick<typeof test, "each">;

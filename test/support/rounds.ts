@@ -1,9 +1,10 @@
 /** How many random cases a test generates, and from which seed. */
 
-/** Share of the rounds of randomised tests to run. System tests and soak runs set it to 1. */
+/** Share of the rounds of randomised tests to run. System tests and soak runs set it. */
 const share = Number(process.env["ROUNDS"] ?? 0.05);
 
-export const hasAllRounds = share >= 1;
+/** Whoever sets the rounds also gets the tests that `npm test` leaves out. */
+export const hasAllTests = process.env["ROUNDS"] !== undefined;
 
 export const isSoakRun = process.env["SOAK"] !== undefined;
 
