@@ -22,7 +22,7 @@ import {
   readSpared,
   WALK,
 } from "./run-record.js";
-import { describeFailure, listServiceKinds, listSilentNodes } from "./services.js";
+import { describeFailures, listServiceKinds, listSilentNodes } from "./services.js";
 import type { Reached } from "./situation-count.js";
 import { countSituations, describeMissed, listMissed } from "./situations.js";
 import {
@@ -158,21 +158,20 @@ function explainMissedAim({ failover }: RunRecord, reached: Reached | null): str
  * compare with. Returns null if the database recovered.
  */
 export function checkRecovery(history: History, record: RunRecord): CheckResult<null> | null {
-  const { unrecovered, trials, baseline } = record;
-  if (unrecovered === null) return null;
+  const { unrecovered, restarted, trials, baseline } = record;
+  if (unrecovered === null || unrecovered.endedByWrite) return null;
 
   // A service that returned after kvtest gave up is not lost, unless the user set the time limit.
   const { index, waitedMs, isUserLimit } = unrecovered;
+  const later = { from: index, to: restarted?.from ?? Infinity };
   const lost = unrecovered.lost.filter(
-    (service) => isUserLimit === true || !isServedAfter(index, service, history),
+    (service) => isUserLimit === true || !isServedIn(later, service, history),
   );
   if (lost.length === 0 && unrecovered.lost.length > 0) return null;
 
   const name = trials.findLast(({ from }) => from < index)?.name ?? "";
   const services =
-    lost.length === 0
-      ? "the database did not serve its clients"
-      : formatList(lost.map(describeFailure));
+    lost.length === 0 ? "the database did not serve its clients" : describeFailures(lost);
   const what = `${(waitedMs / 1000).toFixed(0)} s after ${name === "" ? "the last fault" : `the trial "${name}"`}, ${services}`;
   const verdict = { checker: "recovered", role: "evidence", witness: [], details: null } as const;
 
@@ -186,15 +185,27 @@ export function checkRecovery(history: History, record: RunRecord): CheckResult<
   const whose = isUserLimit
     ? "That is the limit of"
     : "That is the default limit. To allow more time, set";
-  const because = `${what}. It did before. ${whose} --recovery-timeout.`;
+  const because = `${what}. It did before. ${describeRestart(record)}${whose} --recovery-timeout.`;
   return { ...verdict, status: "invalid", because, witness: [failed?.invoked ?? index] };
 }
 
-/** Whether an operation that ended after the event `index` shows this service. */
-function isServedAfter(index: number, service: FailedService, history: History): boolean {
+function describeRestart({ restarted }: RunRecord): string {
+  if (restarted === undefined) return "";
+  return restarted.serves
+    ? "After a restart of all nodes, reads and writes succeeded again. "
+    : `A restart of all nodes did not help within ${(restarted.waitedMs / 1000).toFixed(0)} s. `;
+}
+
+/** Whether an operation that ended between these two events shows this service. */
+function isServedIn(
+  { from, to }: { from: number; to: number },
+  service: FailedService,
+  history: History,
+): boolean {
   const declared = readRunRecord(history)?.operations;
   return history.operations.some((op) => {
-    if (op.type !== "ok" || op.completed! < index || isMismatchError(op.error)) return false;
+    if (op.type !== "ok" || isMismatchError(op.error)) return false;
+    if (op.completed! < from || op.completed! >= to) return false;
 
     // A service without a node or a key is shown by an operation on any node or key.
     const isSamePlace = (service.node ?? op.node) === op.node && (service.key ?? op.key) === op.key;
@@ -224,8 +235,9 @@ function explainSilentNodes({ serving, baseline }: RunRecord): MissingEvidence |
 
 function describeEarlyEnd({ run = [] }: History, record: RunRecord | null): string {
   if (record === null) return "the history does not record how the run ended";
+  const parked = record.parked === undefined ? "" : `, while it waited because ${record.parked}`;
   return record.end === "interrupted"
-    ? `the run was interrupted after ${((run.at(-1)?.time ?? 0) / 1e9).toFixed(1)} s`
+    ? `the run was interrupted after ${((run.at(-1)?.time ?? 0) / 1e9).toFixed(1)} s${parked}`
     : "the run was interrupted: its history stops before the end";
 }
 
@@ -241,6 +253,13 @@ const MIXED_ADVICE = " (if that is intended, add mixed-versions to withoutFaults
 
 /** Lists what a run that reached its end lacks for a pass. */
 function listMissing(history: History, record: RunRecord): MissingEvidence {
+  // Such a hang cuts the run short, which explains all that is missing.
+  if (record.unrecovered?.endedByWrite) {
+    const { lost, waitedMs } = record.unrecovered;
+    const hang = `after ${(waitedMs / 1000).toFixed(0)} s without a write, ${describeFailures(lost)}`;
+    return { atEnd: [`${hang}, but reads succeed as soon as a write does`], before: [] };
+  }
+
   const { servedEver, servedAtEnd, failedAtEnd, hasLateWrite, hasEarlierWrite, load } =
     surveyOperations(history, record);
   const quoteErrorAt = (nodes: readonly string[]): string =>

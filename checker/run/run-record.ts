@@ -51,7 +51,13 @@ export type RunEventValues = {
    * serves them again.
    */
   readonly reverted: null;
+  /** No fault has been in effect for a few failovers. The text says what is still wrong. */
+  readonly parked: string;
+  /** The wait for a parked cluster has succeeded. */
+  readonly unparked: { readonly waitedMs: number };
   readonly unrecovered: LostService;
+  /** kvtest has restarted all nodes of a cluster that did not recover. */
+  readonly restarted: Restart;
   /** During the wait for recovery, a probe has asked for a service. `error` is "" on success. */
   readonly probe: FailedService;
   /** The clients have stopped, and keys are read back. */
@@ -347,6 +353,17 @@ const lostService = z.object({
   waitedMs: amount,
   /** The wait ended at a limit that the user had set. */
   isUserLimit: maybe(z.boolean()),
+  /** The wait ended early, because the lost reads succeeded right after a probe had written. */
+  endedByWrite: maybe(z.boolean()),
+});
+
+type Restart = Parsed<typeof restart>;
+const restart = z.object({
+  /** The index of its first event. */
+  from: amount,
+  /** Whether probes could read and write again, and how long they were tried. */
+  serves: z.boolean(),
+  waitedMs: amount,
 });
 
 /**
@@ -472,6 +489,10 @@ export interface RunRecord extends RunStarted {
   readonly trials: readonly RecordedTrial[];
   /** What had not returned when kvtest gave up waiting for a recovery; null if it never gave up. */
   readonly unrecovered: Recorded<LostService> | null;
+  /** What a restart of all nodes did about that, if there was one. */
+  readonly restarted?: Restart;
+  /** What was wrong with the cluster, if it was still parked at the end. */
+  readonly parked?: string;
   readonly probes: readonly Recorded<FailedService>[];
   /** The timers of kvtest that fired late, each with its delay. */
   readonly late: readonly Recorded<RunEventValues["late"]>[];
@@ -512,6 +533,7 @@ export const readRunRecord = memoize(({ run = [] }: History): RunRecord | null =
   const before = last("baseline") ? parseLast("baseline", baseline) : null;
   const files = all("files", fileFindings).at(-1);
   const unwritable = run.find(({ f }) => f === "unwritable");
+  const parking = run.findLast(({ f }) => f === "parked" || f === "unparked");
   const trials = parseTrials(run);
 
   // The dumps of a wait follow the previous wait, or the start of a read-back or of the final
@@ -537,6 +559,8 @@ export const readRunRecord = memoize(({ run = [] }: History): RunRecord | null =
     logged: all("logged", loggedFailure),
     trials,
     unrecovered: all("unrecovered", lostService).at(-1) ?? null,
+    restarted: all("restarted", restart).at(-1),
+    parked: parking?.f === "parked" ? textOf(parking.value) : undefined,
     probes: all("probe", failedService),
     late: all("late", lateTimer),
     unwritable: unwritable

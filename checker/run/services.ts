@@ -4,6 +4,8 @@
  */
 
 import { isArray } from "../base/json.js";
+import { addTo } from "../base/lists.js";
+import { formatList } from "../base/text.js";
 import type { Operation } from "../history/operation.js";
 import { FAIL, INFO, type OperationColumns } from "../history/operation-columns.js";
 import { NULL } from "../history/values.js";
@@ -73,10 +75,24 @@ export const listDueServices = (kind: string, nodes: readonly string[]): readonl
   (nodes.length > 1 ? nodes : [null]).map((node) => ({ node, kind }));
 
 /** Such as `n2 serves no write ("error: HTTP 503")`. */
-export function describeFailure({ node, kind, error, key }: FailedService): string {
-  const name = `${kind === ANY_UPDATE ? "write" : kind}${key === undefined ? "" : ` of ${key}`}`;
-  const lack = node === null ? `no ${name} succeeds` : `${node} serves no ${name}`;
-  return `${lack} ("${error}")`;
+export const describeFailure = (failure: FailedService): string => describeFailures([failure]);
+
+/** Nodes that fail in the same way are named together: `n1 and n2 serve no read ("timeout")`. */
+export function describeFailures(failures: readonly FailedService[]): string {
+  const alike = new Map<string, FailedService[]>();
+  for (const one of failures) {
+    addTo(alike, JSON.stringify([one.node === null, one.kind, one.error, one.key]), one);
+  }
+
+  const parts = [...alike.values()].map((group) => {
+    const { node, kind, error, key } = group[0]!;
+    const name = `${kind === ANY_UPDATE ? "write" : kind}${key === undefined ? "" : ` of ${key}`}`;
+    if (node === null) return `no ${name} succeeds ("${error}")`;
+
+    const nodes = formatList(group.map((one) => one.node!));
+    return `${nodes} ${group.length === 1 ? "serves" : "serve"} no ${name} ("${error}")`;
+  });
+  return formatList(parts);
 }
 
 /**

@@ -244,17 +244,19 @@ const parseFaultKind = (name: string): string | null =>
     ? "faults"
     : (FAULT_KINDS.find((kind) => kind === name || `${kind}s` === name) ?? null);
 
-/**
- * The longest time that these limits allow for convergence, ms; null: they say nothing about it.
- */
-export function findConvergenceLimit(limits: readonly string[]): number | null {
+/** The longest time that these limits allow for any of the metrics, ms; null: none is about them. */
+export function findLongestLimit(
+  limits: readonly string[],
+  metrics: readonly Metric[],
+): number | null {
   const bounds = limits
     .map(parseExpectation)
-    .flatMap((limit) =>
-      limit.kind === "limit" && limit.metric === "converges within" ? limit.bound : [],
-    );
+    .flatMap((one) => (one.kind === "limit" && metrics.includes(one.metric) ? one.bound : []));
   return bounds.length === 0 ? null : Math.max(...bounds);
 }
+
+export const findConvergenceLimit = (limits: readonly string[]): number | null =>
+  findLongestLimit(limits, ["converges within"]);
 
 /** Whether the expectation is a limit that says something only under a steady load, as on latency. */
 export function needsLoad(text: string): boolean {

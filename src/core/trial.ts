@@ -382,9 +382,12 @@ export interface TrialReport {
  * Gives a cluster of a search its next trial, with the failover that any cluster has measured. It
  * gets the report of the trial before, and resolves with null if the cluster is to end.
  */
-export type PickTrial = (
-  ended: TrialReport | null,
-) => Promise<{ readonly trial: Trial; readonly failover?: Failover } | null>;
+export type PickTrial = (ended: TrialReport | null) => Promise<{
+  readonly trial: Trial;
+  readonly failover?: Failover;
+  /** For so long the search goes on whatever this cluster does. */
+  readonly leftMs?: number;
+} | null>;
 
 /** What the cluster must be set up for before it starts. */
 export interface FaultNeeds {

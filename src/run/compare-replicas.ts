@@ -14,19 +14,15 @@ import { sumBy } from "es-toolkit";
 import type { Json } from "../../checker/base/json.js";
 import { checkConvergence } from "../../checker/run/convergence.js";
 import type { FailedService, ReplicaWait } from "../../checker/run/run-record.js";
+import { shorten } from "../core/exchange-text.js";
 import { findConvergenceLimit } from "../core/expectation.js";
 import type { WaitState } from "../core/log.js";
+import { tryReadsAndWrites, waitOrPark } from "./parking.js";
 import { PROBE_PREFIX } from "./prober.js";
 import { recordLost } from "./recovery.js";
 import { CLIENTS_PER_NODE, identify, type Replicas } from "./replicas.js";
 import type { Run } from "./run-context.js";
-import {
-  announceWait,
-  chooseProgressPatience,
-  chooseRecoveryPatience,
-  SHORT_PATIENCE_MS,
-  waitFor,
-} from "./wait-for.js";
+import { chooseProgressPatience, chooseRecoveryPatience, SHORT_PATIENCE_MS } from "./wait-for.js";
 import { checkDisk } from "./watches.js";
 
 /** Replicas that keep changing for this many times the patience count as never coming to rest. */
@@ -109,10 +105,7 @@ export async function compareReplicas(
     if (run.refuted?.signal.aborted) return REST_MS / 2;
     if (comparison.isLoss) return Math.min(LOST_AFTER_MS, chooseProgressPatience(run));
     if (!isWorthWaiting()) return SHORT_PATIENCE_MS;
-    if (comparison.isReplicating) return chooseRepairPatience();
-
-    const mayDiverge = comparison.hasProbed && isUndecided;
-    return chooseRecoveryPatience(run, mayDiverge || listLostServices().length > 0);
+    return comparison.isReplicating ? chooseRepairPatience() : chooseRecoveryPatience(run);
   };
 
   const startMs = time.nowMs();
@@ -158,18 +151,22 @@ export async function compareReplicas(
   // Probes will be needed in the end, and each look until they arrive reads all keys that differ.
   if (run.hasDiverged && replicas.isLast) await comparison.writeProbes();
 
-  // An announcement may end the run to save time, and leave its lost writes uncounted. That is of no
-  // use if the wait is short and only the reading takes long.
-  const describeLack = (): string =>
-    run.hasDiverged && comparison.hasProbed ? "" : "the nodes do not agree yet";
-  const stopAnnouncing = announceWait(run, describeLack, choosePatience);
-  const { isDone, waitedMs } = await waitFor(run, {
+  // A short wait is over before another cluster could have started.
+  const explain = async (): Promise<string> => {
+    if (choosePatience() <= chooseProgressPatience(run) && expectedMs === null) return "";
+    const failures = comparison.isReplicating ? "" : await tryReadsAndWrites(run);
+    return (
+      failures || `the nodes do not agree (${shorten(comparison.describe().missing[0] ?? "")})`
+    );
+  };
+  const { isDone, waitedMs } = await waitOrPark(run, {
     what: "the nodes to agree",
     describe: () => comparison.describe(),
     patienceMs: choosePatience,
     look,
     pauseMs: choosePause,
-  }).finally(stopAnnouncing);
+    explain,
+  });
   if (signal.aborted) return false;
 
   const findOutcome = (): ReplicaWait["outcome"] => {

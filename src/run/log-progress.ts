@@ -52,7 +52,10 @@ const MESSAGES: { readonly [F in keyof RunEventValues]: string | null } = {
   held: "all further messages between the nodes are held",
   quiet: "the clients rest",
   reverted: "the faults of the trial are reverted",
+  parked: "the cluster is parked",
+  unparked: "the parked cluster has recovered",
   unrecovered: "the database did not recover",
+  restarted: "restarted the nodes that did not recover",
   probe: null,
   "read-back": null,
   leader: "the known leader changed",
@@ -72,6 +75,7 @@ const MESSAGE_BY_EVENT = new Map(Object.entries(MESSAGES));
 const TROUBLES: ReadonlySet<string> = new Set<keyof RunEventValues>([
   "exit",
   "logged",
+  "parked",
   "unrecovered",
   "late",
   "unwritable",

@@ -14,11 +14,11 @@ import type { Generator } from "../workload/generator.js";
 import type { Workload } from "../workload/workload.js";
 import { compareReplicas } from "./compare-replicas.js";
 import { ClientThreads, interpret } from "./interpreter.js";
+import { tryReadsAndWrites, waitOrPark } from "./parking.js";
 import { recordLost } from "./recovery.js";
 import { chooseReplicas, followLeader, type Replicas } from "./replicas.js";
 import type { Run } from "./run-context.js";
 import {
-  announceWait,
   chooseProgressPatience,
   chooseRecoveryPatience,
   findRecoveryLimit,
@@ -175,9 +175,6 @@ async function runReads(
       failing.set(client, event);
     }
   };
-  const stopAnnouncing = announceWait(run, () =>
-    failing.size === 0 ? "" : `the final reads fail ("${[...failing.values()][0]!.error}")`,
-  );
 
   try {
     const reading = { ...run, threads: readers };
@@ -187,7 +184,6 @@ async function runReads(
     }
     return isDone && failing.size === 0;
   } finally {
-    stopAnnouncing();
     if (readers !== threads) {
       readers.close();
       // Otherwise the clients of the next trial would reach the numbers of these processes.
@@ -345,13 +341,19 @@ async function runWhileProgressing(
   try {
     const choosePatience = (): number =>
       mayAccuse && tracker.succeeded.operations > 0
-        ? chooseRecoveryPatience(run, true)
+        ? chooseRecoveryPatience(run)
         : chooseProgressPatience(run);
-    return await waitFor(run, {
+    const explain = async (): Promise<string> => {
+      const [failure] = failuresByNode.values();
+      if (failure === undefined || !mayAccuse) return "";
+      return (await tryReadsAndWrites(run, true)) || failure;
+    };
+    return await waitOrPark(run, {
       what: "the final reads",
       describe: () => ({ done, missing: [...failuresByNode.values()] }),
       patienceMs: choosePatience,
       look,
+      explain,
     });
   } finally {
     stalled.abort();

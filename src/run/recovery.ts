@@ -16,9 +16,9 @@ import {
 } from "../../checker/run/services.js";
 import { homeOfThread } from "../core/client.js";
 import { countMissing, type WaitState } from "../core/log.js";
+import { tryReadsAndWrites, waitOrPark } from "./parking.js";
 import { LOAD_SHARE, type Run } from "./run-context.js";
 import {
-  announceWait,
   chooseProgressPatience,
   chooseRecoveryPatience,
   findRecoveryLimit,
@@ -62,16 +62,6 @@ export async function awaitRecovery(
   { askEachNode, rate = SERVICE_RATE }: RecoveryLoad,
 ): Promise<boolean> {
   const { cluster, tracker, history, time, signal, observer } = run;
-  let awaited = [
-    ANY_WRITE,
-    ...listNodesOfClients(run).map((node) => ({ node, kind: ANY_OPERATION })),
-  ];
-  const unanswered: Unanswered = new Map();
-  const stopAnnouncing = announceWait(run, () => {
-    const failures = [...listLost(run, awaited), ...unanswered.values()];
-    const failed = failures.find((failure) => failure !== null);
-    return failed === undefined ? "the cluster is not ready" : describeFailure(failed);
-  });
   let stopBackingOff = askEachNode ? () => {} : backOff(run, rate);
 
   try {
@@ -95,22 +85,17 @@ export async function awaitRecovery(
     // Probes begin only when the clients are served, so that they do not keep an overloaded
     // database from recovering.
     const startMs = time.nowMs();
-    if (!(await awaitClientsServed(run, awaited, clientsEnded))) return false;
+    if (!(await awaitClientsServed(run, clientsEnded))) return false;
 
     // The rate starts high again, because rare kinds of operations would hardly occur at a low
     // rate.
     stopBackingOff();
     stopBackingOff = backOff(run, rate);
-    awaited = listServices(run);
-    const [lost] = await Promise.all([
-      awaitEachKind(run, awaited, { clientsEnded, unanswered }),
-      awaitFormed(run),
-    ]);
+    const [lost] = await Promise.all([awaitEachKind(run, clientsEnded), awaitFormed(run)]);
     recordLost(run, lost, time.nowMs() - startMs);
     return !tracker.hasFailed && !signal.aborted;
   } finally {
     stopBackingOff();
-    stopAnnouncing();
   }
 }
 
@@ -151,15 +136,20 @@ const listLost = ({ tracker }: Run, services: readonly Service[], sinceNs = 0): 
     return isLost ? { ...service, error: failure.error } : [];
   });
 
+/** Says which requests fail. Probes try every node, and the clients know the other kinds. */
+const explainFailures = async (run: Run, failures: readonly FailedService[]): Promise<string> =>
+  failures.length === 0 ? "" : (await tryReadsAndWrites(run)) || describeFailure(failures[0]!);
+
 /**
- * Resolves with whether the clients got these services in time, and records those that are lost.
+ * Resolves with whether a write has succeeded in time, and an operation at each node. Records the
+ * services that are lost.
  */
-async function awaitClientsServed(
-  run: Run,
-  services: readonly Service[],
-  clientsEnded: AbortSignal,
-): Promise<boolean> {
+async function awaitClientsServed(run: Run, clientsEnded: AbortSignal): Promise<boolean> {
   const { tracker, time } = run;
+  const services = [
+    ANY_WRITE,
+    ...listNodesOfClients(run).map((node) => ({ node, kind: ANY_OPERATION })),
+  ];
   let askedMs = time.nowMs();
   const look = (): boolean => {
     const unserved = services.filter((service) => !tracker.sinceReverted.serves(service));
@@ -174,11 +164,12 @@ async function awaitClientsServed(
     return false;
   };
 
-  const { isDone, waitedMs } = await waitFor(run, {
+  const { isDone, waitedMs } = await waitOrPark(run, {
     what: "the clients to be served again",
     describe: () => countMissing(services.length, listUnserved(run, services)),
-    patienceMs: () => chooseRecoveryPatience(run, listLost(run, services).length > 0),
+    patienceMs: () => chooseRecoveryPatience(run),
     look,
+    explain: () => explainFailures(run, listLost(run, services)),
   });
   if (isDone) return true;
 
@@ -217,13 +208,11 @@ const PROBE_INTERVAL_MS = 100;
 /** Waits until a client or a probe has got each service. Resolves with the lost services. */
 async function awaitEachKind(
   run: Run,
-  services: readonly Service[],
-  {
-    clientsEnded,
-    unanswered,
-  }: { readonly clientsEnded: AbortSignal; readonly unanswered: Unanswered },
+  clientsEnded: AbortSignal,
 ): Promise<readonly FailedService[]> {
   const { tracker, history, test, baseline } = run;
+  const services = listServices(run);
+  const unanswered: Unanswered = new Map();
   const startNs = history.now();
   for (const service of services.filter(({ kind }) => kind !== "read")) {
     const isSame = ({ node, kind }: Service) =>
@@ -250,7 +239,7 @@ async function awaitEachKind(
     );
   };
   const choosePatience = (): number => {
-    if (listFailing().length > 0) return chooseRecoveryPatience(run, true);
+    if (listFailing().length > 0) return chooseRecoveryPatience(run);
     // The generator of a user may never send a kind again.
     return test.workload.isBuiltIn ? chooseProgressPatience(run) : SHORT_PATIENCE_MS;
   };
@@ -263,28 +252,25 @@ async function awaitEachKind(
     return countMissing(services.length, missing);
   };
 
-  const wait = (patienceMs: () => number) =>
-    waitFor(run, {
-      what: "the nodes to serve what they served before the faults",
-      describe,
-      patienceMs,
-      look,
-      pauseMs: () => PROBE_INTERVAL_MS,
-    });
-  const { isDone, waitedMs } = await wait(() =>
-    Math.min(choosePatience(), chooseProgressPatience(run)),
-  );
-  if (isDone) return [];
-
   // A node that refuses every probe is not slow: its answers are wrong. If the history has a
-  // violation already, minutes of waiting add nothing.
-  const errors = listFailing().map(({ error }) => error);
-  if (errors.length > 0 && errors.every(isMismatchError) && run.hasViolation?.() === true) {
-    return [];
-  }
+  // violation already, more waiting adds nothing.
+  let isRefuted = false;
+  const explain = async (): Promise<string> => {
+    const failures = listFailing();
+    const isRefused = failures.length > 0 && failures.every(({ error }) => isMismatchError(error));
+    isRefuted = isRefused && run.hasViolation?.() === true;
+    return isRefuted ? "" : explainFailures(run, failures);
+  };
 
-  if (choosePatience() > waitedMs) await wait(() => choosePatience() - waitedMs);
-  return listFailing();
+  const { isDone } = await waitOrPark(run, {
+    what: "the nodes to serve what they served before the faults",
+    describe,
+    patienceMs: choosePatience,
+    look: async () => isRefuted || look(),
+    pauseMs: () => PROBE_INTERVAL_MS,
+    explain,
+  });
+  return isDone ? [] : listFailing();
 }
 
 /** Sends a probe for a service that is not back yet, if such probes worked in the baseline. */

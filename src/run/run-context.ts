@@ -114,6 +114,8 @@ export interface Run extends ConnectedRun {
   readonly parameters: WorkloadParameters;
   readonly tracker: RunTracker;
   readonly changes: ChangedNodes;
+  /** Until this time of the run's clock, its search goes on anyway. */
+  searchEndsMs?: number;
   /** The load, which continues from trial to trial. */
   readonly pacer: Pacer;
   /** The time of the history at which the load began. */

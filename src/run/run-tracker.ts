@@ -4,6 +4,7 @@
  */
 
 import {
+  type FaultEvent,
   type HistoryEvent,
   isOpEvent,
   type Json,
@@ -63,6 +64,20 @@ class ServiceLog {
   }
 }
 
+/** Measures the periods in which at least one of some faults is active. */
+class Periods {
+  longestMs = 0;
+  /** When the latest period began. It is null before the first fault. */
+  sinceNs: number | null = null;
+  #active = 0;
+
+  add({ phase, time }: FaultEvent): void {
+    if (phase === "begin" && this.#active === 0) this.sinceNs = time;
+    this.#active += phase === "begin" ? 1 : -1;
+    if (this.#active === 0) this.longestMs = Math.max(this.longestMs, (time - this.sinceNs!) / 1e6);
+  }
+}
+
 /** What has happened in a run so far. `add` must get every event of the history. */
 export class RunTracker {
   /** All keys that were used, in the order of first use. */
@@ -84,14 +99,11 @@ export class RunTracker {
   sinceReverted = new ServiceLog();
   /** The acknowledged values are kept only for workloads that ask whether reads have converged. */
   readonly writes = { acknowledged: [] as Json[], unknown: 0 };
-  /** The longest time for which some fault was active, ms. */
-  longestFaultMs = 0;
+  readonly #faults = new Periods();
+  readonly #cuts = new Periods();
   /** How long kvtest has computed between two trials since its last timer, ms. */
   ownWorkMs = 0;
-  /**
-   * The operations of the latest trial that timed out before its faults were reverted. The database
-   * may still be working on them.
-   */
+  /** The operations of the latest trial that timed out before its faults were reverted. */
   timeouts = 0;
   /** The leader that the history has named last. */
   recordedLeader: Json = null;
@@ -110,9 +122,6 @@ export class RunTracker {
   #changedAt = 0;
   /** The kinds of requests that the other nodes have served since; "partly" if one failed afterwards. */
   readonly #servedMeanwhile = new Map<OperationKind, "fully" | "partly">();
-  #activeFaults = 0;
-  /** When the latest period with active faults began. It is null before the first fault. */
-  #faultsSince: number | null = null;
 
   constructor(workload: Workload, baseline: Baseline, refuted?: AbortSignal) {
     this.#refuted = refuted;
@@ -145,7 +154,17 @@ export class RunTracker {
   }
 
   get hasHadFault(): boolean {
-    return this.#faultsSince !== null;
+    return this.#faults.sinceNs !== null;
+  }
+
+  /** The longest time for which some fault was active, ms. */
+  get longestFaultMs(): number {
+    return this.#faults.longestMs;
+  }
+
+  /** The longest time for which some partition or loss of packets was active, ms. */
+  get longestCutMs(): number {
+    return this.#cuts.longestMs;
   }
 
   /** Whether the nodes that are not away serve some requests of this kind, and fail or hold others. */
@@ -168,13 +187,9 @@ export class RunTracker {
     } else if (event.phase === "run") {
       this.timeline.add(event);
       this.#note(event);
-    } else if (event.phase === "begin") {
-      if (this.#activeFaults === 0) this.#faultsSince = event.time;
-      this.#activeFaults++;
     } else {
-      this.#activeFaults--;
-      if (this.#activeFaults !== 0) return;
-      this.longestFaultMs = Math.max(this.longestFaultMs, (event.time - this.#faultsSince!) / 1e6);
+      this.#faults.add(event);
+      if (event.f === "partition" || event.f === "packet") this.#cuts.add(event);
     }
   }
 
@@ -257,7 +272,7 @@ export class RunTracker {
     // A replica that cannot write can still answer that a queue is empty. Such an answer is no reason
     // to expect dequeues of it after a fault.
     const foundNothing = type === "ok" && invocation.f === "dequeue" && completion.value === null;
-    if (this.#faultsSince === null && !foundNothing) this.beforeFaults.add(node, kinds, failure);
+    if (!this.hasHadFault && !foundNothing) this.beforeFaults.add(node, kinds, failure);
     if (!this.#isReadingBack) this.inTrials.add(node, kinds, failure);
     if (invocation.index > this.#revertedAt) this.sinceReverted.add(node, kinds, failure);
   }

@@ -34,11 +34,13 @@ import {
 import { wait } from "../plan/cast.js";
 import { createNumbering } from "../plan/written-plan.js";
 import { measureBaseline } from "./baseline.js";
+import { restartIfStuck } from "./parking.js";
 import { servesEveryKey } from "./probe-keys.js";
 import { PROBE_KEYS } from "./prober.js";
 import { readBack, readBackAll } from "./read-back.js";
 import { beginRun, connectClients, prepareRun, type Run, type RunInput } from "./run-context.js";
 import { runTrial, type TrialOutcome } from "./run-trial.js";
+import { TrialFaults } from "./trial-faults.js";
 import { ExitWatch, watchLateness, watchLeader } from "./watches.js";
 
 /**
@@ -68,7 +70,10 @@ export async function runTrials(input: RunInput, measure = measureBaseline): Pro
 
     if (listSilentNodes(run.serving, run.baseline).length === 0) {
       await (run.pickTrial ? runPickedTrials(run, run.pickTrial) : runEachTrial(run));
+      // A hang may also begin in the last read-back.
+      await restartIfStuck(run, () => restartAll(run));
       if (!signal.aborted) await readBackAll(run);
+      await restartIfStuck(run, () => restartAll(run));
     }
     history.record("end", { interrupted: input.signal.aborted });
   } finally {
@@ -77,6 +82,14 @@ export async function runTrials(input: RunInput, measure = measureBaseline): Pro
     threads.close();
     clients.close?.();
   }
+}
+
+/** Kills all nodes and starts them again. It is a fault of the history, but of no trial. */
+async function restartAll(run: Run): Promise<void> {
+  const faults = new TrialFaults(run, () => false);
+  const fault = { f: "kill", who: run.test.nodes } as const;
+  await faults.inject({ id: "restart", fault, atMs: run.time.nowMs(), forMs: Infinity });
+  await faults.revert("all");
 }
 
 /**
@@ -156,6 +169,7 @@ async function runPickedTrials(run: Run, pickTrial: PickTrial): Promise<void> {
       history.record("measured", picked.failover);
     }
 
+    run.searchEndsMs = run.time.nowMs() + (picked.leftMs ?? 0);
     const trial = number(picked.trial);
     run.onTrials?.([...done, trial]);
     const outcome = await runTrial(run, trial);

@@ -1,16 +1,14 @@
 /**
  * The one way in which a run waits for the database, and how long it does so.
  *
- * A wait polls: each poll is a look. Its patience is how long it goes on without progress. To
- * accuse the database is to report that it did not recover, which needs the longest patience.
+ * A wait polls: each poll is a look. Its patience is how long it goes on without progress.
  */
 
 import { ifKnown, type Service } from "../../checker/run/run-record.js";
 import { describeFailure } from "../../checker/run/services.js";
 import { sleepUntil } from "../../nemesis/timeout.js";
 import { FAILOVER_MS } from "../core/database.js";
-import { shorten } from "../core/exchange-text.js";
-import { findConvergenceLimit } from "../core/expectation.js";
+import { findConvergenceLimit, findLongestLimit } from "../core/expectation.js";
 import { type LoggedWait, logWait, type WaitEnding, type WaitObserver } from "../core/log.js";
 import type { Run } from "./run-context.js";
 
@@ -28,7 +26,7 @@ export interface Waited {
   readonly waitedMs: number;
 }
 
-interface Wait extends LoggedWait {
+export interface Wait extends LoggedWait {
   /** How long the wait may go on without progress. It is asked again after each look. */
   readonly patienceMs: () => number;
   readonly look: () => Sighting | Promise<Sighting>;
@@ -84,10 +82,8 @@ export const listUnserved = ({ tracker }: Run, services: readonly Service[]): re
 export const SHORT_PATIENCE_MS = 1500;
 /** The least time for which a working database may show no progress. */
 const PROGRESS_PATIENCE_MS = 8000;
-/** Most databases serve again within this time after a fault. */
-const USUAL_RECOVERY_MS = 30_000;
-/** Healthy databases have needed a minute, so an accusation waits for three times as long. */
-const SLOWEST_RECOVERY_MS = 180_000;
+/** A correct Consul has needed eleven failovers on a busy machine, and 33 s. */
+const RECOVERY = { failovers: 20, minMs: 30_000 };
 
 /**
  * How long a working database may show no progress. After a partition, TCP may wait as long again
@@ -104,59 +100,28 @@ export function chooseProgressPatience({
   return Math.max(usualMs, 2 * timeoutMs, findConvergenceLimit(limits) ?? 0);
 }
 
-/**
- * How long the database may take to serve again after its faults. `mayAccuse` says whether it
- * counts as broken if it takes longer.
- */
-export const chooseRecoveryPatience = (run: Run, mayAccuse = false): number =>
-  run.tracker.hasFailed ? SHORT_PATIENCE_MS : findRecoveryLimit(run, mayAccuse);
+/** How long a wait for the database to serve again goes on. It is short once the run has failed. */
+export const chooseRecoveryPatience = (run: Run): number =>
+  run.tracker.hasFailed ? SHORT_PATIENCE_MS : findRecoveryLimit(run);
+
+/** The time of a failover: as it was measured, or else as it was stated or is common. */
+export const findFailoverMs = ({ baseline, database }: Run): number =>
+  ifKnown(baseline.failover)?.ms ?? database.tolerance.failoverMs ?? FAILOVER_MS;
 
 /**
- * How long the database may take to serve again, even if the run has failed already. A wait that
- * can end in an accusation is never shorter.
+ * How long the database may take to serve again. It does not change while no fault is in effect.
+ *
+ * TCP doubles the pause between its retransmissions, so after a partition it may stay silent for as
+ * long again (RFC 6298, section 5.5).
  */
-export function findRecoveryLimit(run: Run, mayAccuse = true): number {
-  const { test, database, tracker, baseline } = run;
+export function findRecoveryLimit(run: Run): number {
+  const { test, tracker } = run;
   const usualMs = Math.max(
-    mayAccuse ? SLOWEST_RECOVERY_MS : USUAL_RECOVERY_MS,
-    10 * (ifKnown(baseline.failover)?.ms ?? database.tolerance.failoverMs ?? FAILOVER_MS),
+    RECOVERY.minMs,
+    RECOVERY.failovers * findFailoverMs(run),
+    // What the user allows is no failure.
+    2 * test.timeoutMs,
+    findLongestLimit(test.limits ?? [], ["recovery", "outage", "converges within"]) ?? 0,
   );
-  // The requests that timed out may wait in a queue. New requests use less than half of the
-  // database's rate meanwhile, so the queue takes at most twice as long as at the full rate.
-  const backlogMs = (2 * 1000 * tracker.timeouts) / (baseline.rate ?? Infinity);
-  return (
-    test.recoveryTimeoutMs ??
-    Math.max(usualMs + 2 * tracker.longestFaultMs + backlogMs, chooseProgressPatience(run))
-  );
-}
-
-/**
- * Says at intervals what a long wait is for, until the returned function is called. `describeLack`
- * returns "" while nothing is lacking. If the history proves a violation already, the run gives up
- * instead, because minutes of waiting could not change its verdict.
- */
-export function announceWait(
-  run: Run,
-  describeLack: () => string,
-  limitMs?: () => number,
-): () => void {
-  const { time, observer } = run;
-  const startMs = time.nowMs();
-
-  const announce = (): void => {
-    const lack = describeLack();
-    const waited = Math.round((time.nowMs() - startMs) / 1000);
-    const limit = Math.round((limitMs?.() ?? findRecoveryLimit(run)) / 1000);
-    if (lack !== "" && run.hasViolation?.() === true) {
-      run.refuted?.abort();
-    } else if (lack !== "") {
-      observer.waiting();
-      observer.note(
-        `kvtest: still waiting after ${waited} s (${limitMs ? "the limit" : "--recovery-timeout"} is ${limit} s): ${shorten(lack)}`,
-      );
-    }
-    cancel = time.after(USUAL_RECOVERY_MS, announce);
-  };
-  let cancel = time.after(USUAL_RECOVERY_MS, announce);
-  return () => cancel();
+  return test.recoveryTimeoutMs ?? 1000 * Math.ceil((usualMs + tracker.longestCutMs) / 1000);
 }

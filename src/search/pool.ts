@@ -9,8 +9,8 @@ export interface Slot {
   readonly signal: AbortSignal;
   /** Tells the pool the event-loop lag of the process that drives the cluster, in ms. */
   readonly reportLag: (ms: number) => void;
-  /** Leaves the place to another cluster, because this one only waits for its nodes. */
-  readonly park: () => void;
+  /** Leaves the place to another cluster, because this one only waits. Returns whether it did. */
+  readonly park: () => boolean;
   /** Whether the pool has more clusters than places, so that this one should end soon. */
   readonly isSurplus: () => boolean;
   /** Stops the whole pool. */
@@ -41,6 +41,7 @@ export async function runPool<Job>(options: PoolOptions<Job>): Promise<boolean> 
   const scheduler = new Scheduler(jobs ?? Math.ceil(countCores()), signal);
   // The clusters that have a place, each with its lag, or with null while it starts.
   const lags = new Map<symbol, number | null>();
+  const parked = new Set<symbol>();
 
   // While a place is empty, the last change is still under way, or there is no work for more.
   const listLags = () => (lags.size === scheduler.places ? [...lags.values()] : null);
@@ -54,13 +55,17 @@ export async function runPool<Job>(options: PoolOptions<Job>): Promise<boolean> 
       signal: scheduler.signal,
       reportLag: (ms) => void (lags.has(id) && lags.set(id, ms)),
       park() {
-        // A second cluster would disturb a store that may run only once.
-        if (jobs !== 1 && lags.delete(id)) stepAside();
+        // A second cluster would disturb a store that may run only once. And if every cluster
+        // hangs, the parked ones must not fill the memory.
+        if (jobs === 1 || parked.size >= scheduler.places || !lags.delete(id)) return false;
+        parked.add(id);
+        stepAside();
+        return true;
       },
       // Of the clusters that ask, only as many leave as are too many.
       isSurplus: () => lags.size > scheduler.places && lags.delete(id),
       stopAll: () => scheduler.stop(),
-    }).finally(() => lags.delete(id));
+    }).finally(() => lags.delete(id) || parked.delete(id));
   };
   await scheduler.run(() => take() ?? undefined, occupy).finally(() => stopFollowing?.());
   return !scheduler.signal.aborted;

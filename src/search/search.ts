@@ -110,6 +110,10 @@ interface Cluster {
   neighbours: number;
   /** Set if it was stopped for being one too many. Another cluster then gets its job. */
   isDropped?: true;
+  /** Set while its trial only waits for the database. */
+  isParked?: boolean;
+  /** Set if another cluster has taken its place meanwhile. It then ends after that trial. */
+  hasNoPlace?: boolean;
 }
 
 const isSimulated = ({ share }: Cluster): boolean =>
@@ -128,6 +132,8 @@ class Search {
   #startMs = 0;
   /** The cluster that writes a report even if it finds nothing. */
   #reporter: Cluster | null = null;
+  /** Many clusters may hang in the same way, so only one that is parked at a time says so. */
+  #speaker: Cluster | null = null;
   #hasViolation: boolean;
 
   constructor(options: SearchOptions) {
@@ -227,7 +233,14 @@ class Search {
     const signal = AbortSignal.any([cluster.stop.signal, slot.signal]);
     const observer: RunObserver = {
       ...completeObserver(this.#options.observer),
-      waiting: slot.park,
+      waiting() {
+        cluster.isParked = true;
+        cluster.hasNoPlace ||= slot.park();
+      },
+      note: (text) => {
+        if (cluster.isParked && (this.#speaker ??= cluster) !== cluster) return;
+        this.#options.observer.note?.(text);
+      },
       lateness: slot.reportLag,
       violation: (text) => this.#announce(cluster, text),
     };
@@ -254,6 +267,7 @@ class Search {
     const outcome = await running.catch((error: unknown) => ({ error }));
 
     this.#clusters.delete(cluster);
+    if (this.#speaker === cluster) this.#speaker = null;
     this.#endCluster(cluster, outcome, signal.aborted);
   }
 
@@ -274,8 +288,10 @@ class Search {
       const mustEnd =
         ended.isLast ||
         cluster.isDropped ||
+        cluster.hasNoPlace ||
         nowMs - cluster.startedMs > AGE_MAX_MS ||
         slot.isSurplus();
+      cluster.isParked &&= ended.isLast;
       const next = mustEnd ? null : this.choose(cluster);
       cluster.job = next && this.#findShare(next).subject === cluster.share.subject ? next : null;
     }
@@ -294,7 +310,9 @@ class Search {
     // The limit of a simulated trial would be in virtual time.
     const isWhole = isNeeded(job) || isSimulated(cluster);
     const limitMs = Math.min(AGE_MAX_MS, Math.max(TICK_MS, this.#leftMs));
-    return { trial: isWhole ? trial : { ...trial, limitMs }, failover };
+    // With `failFast`, the command is to end as soon as a limit is over.
+    const leftMs = this.#options.failFast || isSimulated(cluster) ? 0 : limitMs;
+    return { trial: isWhole ? trial : { ...trial, limitMs }, failover, leftMs };
   }
 
   #endTrial(cluster: Cluster, ended: TrialReport): void {
@@ -362,6 +380,9 @@ class Search {
     const { because } = outcome.verdict;
     this.#record({ ...record, because, summary: isKept ? summary : { ...summary, dir: null } });
     if (status === "invalid") this.#stopAfterViolation(null);
+    if (record.wasInterrupted && cluster.isParked) {
+      this.#options.observer.warning?.(`a cluster was parked: ${because}`);
+    }
   }
 
   #record(record: SearchRecord): void {

@@ -1,7 +1,6 @@
 /** Every kind of operation must be served again after a trial. The store runs in virtual time. */
 
-import { expect, test } from "vitest";
-import type { Json } from "../../checker/base/json.js";
+import { expect } from "vitest";
 import type { Trial } from "../../src/core/trial.js";
 import { type DatabaseClient, DefiniteError } from "../../src/database/database-client.js";
 import { wait } from "../../src/plan/cast.js";
@@ -59,20 +58,20 @@ const KINDS = [
 ];
 
 longTest.each(KINDS)(
-  "%s: a store that stops serving %s is invalid, after minutes",
+  "%s: a store that stops serving %s is invalid, after twenty failovers",
   async (workload, kind, name) => {
     const { summary, notes } = await judge(workload, (f, seconds) => f === kind && seconds > 4);
-    expect(summary).toMatch(new RegExp(`^invalid: .* 18\\d s after .*no ${name} succeeds`));
-    expect(notes[0]).toMatch(/still waiting after 30 s .*try again/);
+    expect(summary).toMatch(new RegExp(`^invalid: .* 4\\d s after .*no ${name} succeeds`));
+    expect(notes[0]).toMatch(/no fault is in effect, but .*try again.* limit is 40/);
   },
 );
 
 longTest.each(KINDS)(
-  "%s: a store that serves %s again after two minutes is valid",
+  "%s: a store that serves %s again after half a minute is valid",
   async (workload, kind) => {
     const { summary } = await judge(
       workload,
-      (f, seconds) => f === kind && seconds > 4 && seconds < 124,
+      (f, seconds) => f === kind && seconds > 4 && seconds < 34,
     );
     expect(summary).toMatch(/^valid/);
   },
@@ -90,34 +89,6 @@ longTest.each(["list-append", "set", "total-queue"])(
   "%s: a livelock that begins in the read-back is invalid",
   async (workload) => {
     const { summary } = await judge(workload, (_, __, phase) => phase === "final");
-    expect(summary).toMatch(/^invalid: .* 18\d s after /);
-  },
-);
-
-test.each([
-  [false, 180, 240],
-  [true, 30, 60],
-])(
-  "a store that stops for good, and has lied before (%s), is given up after %i to %i s",
-  async (lies, fromS, toS) => {
-    let nowMs = 0;
-    const values = new Map<string, Json>();
-    const client = ({ time, call }: Library): DatabaseClient => {
-      const serve = <T>(answer: () => T): Promise<T> =>
-        call(() => {
-          nowMs = time.nowMs();
-          if (nowMs > 4000) throw new Error("stopped");
-          return answer();
-        });
-      return {
-        read: (key) => serve(() => (lies && nowMs > 3000 ? null : (values.get(key) ?? null))),
-        write: (key, value) => serve(() => void values.set(key, value)),
-      };
-    };
-    const { verdict } = await runService(client, { rate: "20" }, { trials: [TRIAL] });
-
-    expect(verdict.status).toBe("invalid");
-    expect(nowMs / 1000).toBeGreaterThan(fromS);
-    expect(nowMs / 1000).toBeLessThan(toS);
+    expect(summary).toMatch(/^invalid: .* 4\d s after /);
   },
 );

@@ -189,7 +189,7 @@ longTest("a store that recovers slowly passes, unless the user allows less time"
     const restart = events.find(
       (event) => !isOpEvent(event) && event.f === "kill" && event.phase === "end",
     );
-    return node === "n2" && restart !== undefined && latestNs < restart.time + 150e9;
+    return node === "n2" && restart !== undefined && latestNs < restart.time + 25e9;
   };
   expect(await runStore(slow, { recoveryTimeout: undefined })).toMatch(/^valid/);
   expect(await runStore(slow, { recoveryTimeout: "2s" })).toMatch(

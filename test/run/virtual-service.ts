@@ -13,7 +13,7 @@ import { requireResolved } from "../../src/config/resolve-test.js";
 import type { StartContext } from "../../src/core/database.js";
 import { completeObserver, type Learned, type RunObserver } from "../../src/core/observer.js";
 import { nameNodes } from "../../src/core/test-spec.js";
-import type { Trial } from "../../src/core/trial.js";
+import type { PickTrial, Trial } from "../../src/core/trial.js";
 import { connectClients, type DefinedDatabase } from "../../src/database/create-database.js";
 import { type DatabaseClient } from "../../src/database/definition.js";
 import type { ReachableCluster } from "../../src/database/reachable-cluster.js";
@@ -39,6 +39,8 @@ interface Circumstances {
   readonly stall?: readonly [fromMs: number, toMs: number];
   /** Default: the trials that the options ask for. */
   readonly trials?: readonly Trial[];
+  /** Gives the trials as a search does. */
+  readonly pickTrial?: PickTrial;
   readonly failFast?: boolean;
   readonly learned?: Learned;
   /** Further fields of the definition. */
@@ -56,6 +58,7 @@ export async function runService(
   {
     stall = [0, 0],
     trials,
+    pickTrial,
     failFast,
     signal,
     learned,
@@ -148,6 +151,7 @@ export async function runService(
     {
       ...resolved,
       plan: createPlan({ ...resolved, ...(trials && { written: trials }) }),
+      pickTrial,
       database: { ...database, start },
     },
     {

@@ -1,0 +1,198 @@
+/** What becomes of a cluster that stops serving. The store runs in virtual time. */
+
+import { once } from "node:events";
+import fc from "fast-check";
+import { expect, test } from "vitest";
+import type { Json } from "../../checker/base/json.js";
+import type { Trial } from "../../src/core/trial.js";
+import { DefiniteError } from "../../src/database/database-client.js";
+import type { GivenOptions } from "../../src/option.js";
+import { wait } from "../../src/plan/cast.js";
+import { runPool, type Slot } from "../../src/search/pool.js";
+import { freshDir } from "../cli/kvtest.js";
+import { longTest } from "../support/long-tests.js";
+import { rounds } from "../support/rounds.js";
+import { type Library, runService } from "./virtual-service.js";
+
+const TRIAL: Trial = { name: "first", actions: [wait(2000)] };
+/** The store works until shortly before the end of the trial. */
+const HEALTHY_S = 1.8;
+
+/** A request, and what the store knows when it arrives. */
+interface Moment {
+  readonly kind: "read" | "write";
+  readonly node: string;
+  readonly seconds: number;
+  readonly isRestarted: boolean;
+  readonly readsSinceWrite: number;
+}
+
+interface Circumstances {
+  readonly options?: GivenOptions;
+  readonly fields?: object;
+  /** For how long a search goes on beside the cluster. */
+  readonly searchMs?: number;
+  /** Whether the user presses Ctrl-C once the cluster is parked. */
+  readonly interrupts?: boolean;
+  /** Whether a restart empties the store. */
+  readonly forgets?: boolean;
+  readonly stall?: readonly [fromMs: number, toMs: number];
+}
+
+/** Tests three nodes that share their data, and refuse the requests for which `fails` holds. */
+async function testStore(fails: (moment: Moment) => boolean, given: Circumstances = {}) {
+  const values = new Map<string, Json>();
+  const state = { isRestarted: false, readsSinceWrite: 0 };
+  let seconds = 0;
+  const client = ({ time, node, call }: Library) => {
+    const serve = <T>(kind: Moment["kind"], answer: () => T): Promise<T> =>
+      call(() => {
+        seconds = time.nowMs() / 1000;
+        if (seconds > HEALTHY_S && fails({ kind, node, seconds, ...state })) {
+          throw new DefiniteError("conflict", "no quorum");
+        }
+        state.readsSinceWrite = kind === "read" ? state.readsSinceWrite + 1 : 0;
+        return answer();
+      });
+    return {
+      read: (key: string) => serve("read", () => values.get(key) ?? null),
+      write: (key: string, value: Json) => serve("write", () => void values.set(key, value)),
+    };
+  };
+
+  const kill = async (): Promise<void> => {
+    state.isRestarted = true;
+    if (given.forgets) values.clear();
+  };
+  const targets = ["n1", "n2", "n3"].map((name) => ({ name, kill, start: async () => {} }));
+  const notes: string[] = [];
+  const interruption = new AbortController();
+  let parkedAt: number | null = null;
+
+  const { verdict } = await runService(
+    client,
+    { nodes: "3", rate: "20", concurrency: "3", expect: "linearizable", ...given.options },
+    {
+      trials: [TRIAL],
+      pickTrial: async (ended) => (ended ? null : { trial: TRIAL, leftMs: given.searchMs }),
+      fields: given.fields,
+      stall: given.stall,
+      signal: interruption.signal,
+      system: () => ({ targets }),
+      restartNodes: async () => [],
+      observer: {
+        waiting: () => void (parkedAt ??= seconds),
+        note(text) {
+          notes.push(text);
+          if (given.interrupts) interruption.abort();
+        },
+      },
+    },
+  );
+  const failed = verdict.verdicts.filter(({ status }) => status === "invalid");
+  return { ...verdict, failed: failed.map(({ checker }) => checker), notes, parkedAt, state };
+}
+
+test.each<[string, (moment: Moment) => boolean, RegExp]>([
+  ["all requests", () => true, /n1, n2 and n3 serve no read .* serve no write \(.*no quorum"\)\./],
+  ["writes", ({ kind }) => kind === "write", /n3 serve no write .*, although reads succeed\./],
+  [
+    "the reads of one node",
+    ({ kind, node }) => kind === "read" && node === "n2",
+    /but n2 serves no read .*, although writes succeed\./,
+  ],
+])("if %s fail, the user hears that once, after three failovers", async (_, fails, says) => {
+  const { status, notes, parkedAt } = await testStore(fails);
+
+  expect(status).toBe("invalid");
+  expect(notes).toEqual([expect.stringMatching(says)]);
+  expect(notes[0]).toMatch(/The limit is 40\ss \(--recovery-timeout\)/);
+  expect(parkedAt).toBeGreaterThan(8);
+  expect(parkedAt).toBeLessThan(10);
+});
+
+longTest("a store fails exactly if its outage outlasts the limit and the search", async () => {
+  const cases = fc.record({
+    outageS: fc.integer({ min: 1, max: 130 }),
+    failoverS: fc.constantFrom(0.5, 2, 4),
+    searchS: fc.constantFrom(0, 60, 100),
+    userS: fc.constantFrom(undefined, undefined, 15, 110),
+  });
+  const property = fc.asyncProperty(cases, async ({ outageS, failoverS, searchS, userS }) => {
+    const limitS = userS ?? Math.max(30, 20 * failoverS, searchS);
+    // The trial takes some of the time of the search, and the clients send only now and then.
+    fc.pre(Math.abs(outageS - limitS) > 4);
+
+    const { status } = await testStore(({ seconds }) => seconds < HEALTHY_S + outageS, {
+      fields: { failover: `${failoverS}s` },
+      options: userS === undefined ? {} : { recoveryTimeout: `${userS}s` },
+      searchMs: 1000 * searchS,
+    });
+    expect(status).toBe(outageS > limitS ? "invalid" : "valid");
+  });
+  await fc.assert(property, { numRuns: 5 + rounds(60) });
+});
+
+longTest("a slow recovery passes with its time, and may take what the user expects", async () => {
+  const slow = await testStore(({ seconds }) => seconds < 27);
+  expect(slow.status).toBe("valid");
+  expect(slow.notes[1]).toMatch(/the wait has ended after 25/);
+
+  const options = { expect: "linearizable, outage < 2m" };
+  expect((await testStore(({ seconds }) => seconds < 90, { options })).failed).toEqual([]);
+});
+
+longTest("a cluster that does not recover is restarted, and then read back", async () => {
+  const untilRestart = ({ isRestarted }: Moment): boolean => !isRestarted;
+  const helped = await testStore(untilRestart);
+  expect(helped.because).toContain("After a restart of all nodes, reads and writes succeeded");
+  expect(helped.failed).toEqual(["recovered"]);
+
+  expect((await testStore(untilRestart, { forgets: true })).failed).toContain("linearizable");
+  expect((await testStore(() => true)).because).toContain("restart of all nodes did not help");
+});
+
+longTest("a store that need not survive the loss of all nodes is not restarted", async () => {
+  const fields = { withoutFaults: ["kill-all"] };
+  const { status, state } = await testStore(() => true, { fields });
+  expect([status, state.isRestarted]).toEqual(["invalid", false]);
+});
+
+longTest("a machine that was too busy accuses nobody, and restarts nothing", async () => {
+  const { status, state } = await testStore(() => true, { stall: [10_000, 41_000] });
+  expect([status, state.isRestarted]).toEqual(["unknown", false]);
+});
+
+longTest("reads that wait for the next write are no pass, and the reason says so", async () => {
+  const { status, because, notes } = await testStore(
+    ({ kind, readsSinceWrite }) => kind === "read" && readsSinceWrite >= 12,
+  );
+  expect([status, notes]).toEqual(["unknown", []]);
+  expect(because).toMatch(/serve no read .*, but reads succeed as soon as a write does/);
+});
+
+longTest("an interrupted run says what its parked cluster lacked", async () => {
+  const { status, because } = await testStore(({ kind }) => kind === "write", { interrupts: true });
+  expect(status).toBe("unknown");
+  expect(because).toMatch(/interrupted after .* because n1, n2 and n3 serve no write/);
+});
+
+test("a pool replaces parked clusters, until as many are parked as it has places", async () => {
+  const slots: Slot[] = [];
+  const end = new AbortController();
+  const pool = runPool({
+    jobs: 2,
+    out: freshDir(),
+    take: () => (end.signal.aborted ? null : "job"),
+    async run(_, slot) {
+      slots.push(slot);
+      await once(end.signal, "abort");
+    },
+  });
+
+  expect(slots.map((slot) => slot.park())).toEqual([true, true]);
+  await expect.poll(() => slots.length).toBe(4);
+  expect(slots.slice(2).map((slot) => slot.park())).toEqual([false, false]);
+  end.abort();
+  await pool;
+});
