@@ -4,7 +4,7 @@ import { parseConsistencyName } from "../../checker/consistency/models.js";
 import { implies, levelNamed, levelProblems } from "../../checker/isolation/levels.js";
 import type { CheckName } from "../../checker/judge.js";
 import { checkerForWorkload } from "../../checker/workload/workload.js";
-import type { ConfiguredDatabase, Promised } from "../core/database.js";
+import type { ConfiguredDatabase, DatabaseSupport, Promised } from "../core/database.js";
 import { readExpected } from "../core/expectation.js";
 import type { TestSpec, WorkloadInfo } from "../core/test-spec.js";
 import type { Workload } from "../workload/workload.js";
@@ -86,7 +86,7 @@ function expectPromises(
 
   // Registers can be read one by one, at the nodes that serve clients.
   const isReadable =
-    support.operations.includes("dump") || (checker === null && support.clientNodes === "all");
+    canDump(support, workload) || (checker === null && support.clientNodes === "all");
   const converges =
     isReadable &&
     workload.methods === undefined &&
@@ -107,6 +107,10 @@ function expectPromises(
     ...(unpromised.length > 0 && { unpromised }),
   };
 }
+
+/** Whether a dump shows the data of the workload. That of request templates has only registers. */
+const canDump = ({ operations, hasListRequests }: DatabaseSupport, { check }: Workload): boolean =>
+  operations.includes("dump") && !(hasListRequests === true && check?.name === "list-append");
 
 /**
  * Whether the promises rule out every anomaly that the checker of the workload looks for.
@@ -173,13 +177,9 @@ function findExpectProblems(
       `--expect ${undecided.join(",")} cannot be checked with --workload ${name} (expected ${expected})`,
     );
   }
-  if (
-    expectedChecks.includes("converges") &&
-    !support.operations.includes("dump") &&
-    checker !== null
-  ) {
+  if (expectedChecks.includes("converges") && !canDump(support, workload) && checker !== null) {
     problems.push(
-      `converges requires the state of each node, but the client of ${info.name} has no dump`,
+      `converges requires the state of each node, but the client of ${info.name} has no dump${support.hasListRequests ? " of lists" : ""}`,
     );
   }
   return problems;

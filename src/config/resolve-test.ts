@@ -298,6 +298,14 @@ function createWorkload(
   const chosen = Object.entries(given).filter(([, value]) => value !== undefined);
   const values = { ...given, ...preset.fitTo?.(support.operations), ...Object.fromEntries(chosen) };
   problems.push(...(preset.findProblems?.(values) ?? []));
+  if (support.hasListRequests === true && name === "list-append") {
+    if (Number(values["maxTxnLength"] ?? values["minTxnLength"]) > 1) {
+      problems.push(
+        "transactions of several steps require a client with transact (the requests append and readList allow only workload.max-txn-length=1)",
+      );
+    }
+    return preset.create({ ...values, maxTxnLength: 1 });
+  }
   if (!("cas" in preset.options)) return preset.create(values);
 
   // Compare-and-set is left out where there is none, and by default where it is not atomic.

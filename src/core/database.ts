@@ -134,6 +134,11 @@ export interface DatabaseSupport {
   /** The workloads that `transact` supports. Absent: all. */
   readonly transactions?: readonly string[];
   /**
+   * Whether `transact` consists of the requests `append` and `readList`. A transaction then has one
+   * step, and a dump need not show the lists. Default: no.
+   */
+  readonly hasListRequests?: boolean;
+  /**
    * Whether two compare-and-set operations can succeed from the same value. They are then left out
    * by default.
    */

@@ -28,6 +28,7 @@ import {
 import { parseDefinition } from "./definition-schema.js";
 import { expandDefinition, findNodeProblems, needsNamespaces } from "./node-definitions.js";
 import { addressesNode, canDumpNodes } from "./routing.js";
+import { hasLists } from "./templates/protocols.js";
 
 /** A definition as it was found: built into kvtest, or in a file. */
 export interface DefinitionSource {
@@ -290,7 +291,8 @@ export function describeDefinitionSupport(
       );
   return {
     operations: listOperations(definition).filter((f) => f !== "dump" || isAddressed(f)),
-    transactions: definition.workloads,
+    transactions: hasLists(definition) ? ["list-append"] : definition.workloads,
+    hasListRequests: hasLists(definition),
     scans: definition.scans,
     faults: {
       ...faults,
@@ -325,7 +327,10 @@ export function describePromises(
   const { promises = {} } = definition;
   const {
     registers = "linearizable",
-    transactions = "strict-serializable",
+    // Single steps on a list are strictly serializable just if the list is linearizable.
+    transactions = hasLists(definition) && registers !== "linearizable"
+      ? null
+      : "strict-serializable",
     underFaults = true,
   } = promises;
   const except = (["watch", "lock", "jobs", "log"] as const).filter(

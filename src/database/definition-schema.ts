@@ -23,7 +23,12 @@ import { WORKLOADS } from "../workload/presets.js";
 import { actionsSchema, repairCheck } from "./actions.js";
 import type { ClientWith } from "./database-client.js";
 import { type ClientProgram, clientProgram } from "./program-client.js";
-import { PROTOCOL_NAMES, type TemplateFields, templateFields } from "./templates/protocols.js";
+import {
+  findTemplates,
+  PROTOCOL_NAMES,
+  type TemplateFields,
+  templateFields,
+} from "./templates/protocols.js";
 import { tlsSettings } from "./tls.js";
 
 const model = z.string({ error: "expected a model such as linearizable or serializable, or null" });
@@ -44,7 +49,10 @@ const promiseFields = {
    * or "sequential".
    */
   registers: consistencyModel.nullable().exactOptional(),
-  /** Isolation level of transactions, such as "strict-serializable" or "snapshot-isolation". */
+  /**
+   * Isolation level of transactions, such as "strict-serializable" or "snapshot-isolation". The
+   * requests `append` and `readList` have a default level only if registers are linearizable.
+   */
   transactions: isolationLevel.nullable().exactOptional(),
   /** If false, subscribers may miss changes, or receive them twice or out of order. */
   watch: z.boolean().exactOptional(),
@@ -392,7 +400,14 @@ export const databaseDefinition = z
     {
       error: `expected either client (a function or a program) or requests as data: one of ${PROTOCOL_NAMES.join(", ")}`,
     },
-  );
+  )
+  .superRefine((definition, context) => {
+    const { name, requests } = findTemplates(definition) ?? {};
+    if ((requests?.append === undefined) === (requests?.readList === undefined)) return;
+    const missing = requests?.append === undefined ? "append" : "readList";
+    const message = "expected a request, because lists need both append and readList";
+    context.addIssue({ code: "custom", path: [name!, missing], message });
+  });
 
 /**
  * Validates a definition. `input` is the default export of a module, the content of a YAML file, or

@@ -11,8 +11,8 @@ import { type DatabaseClient, fillTemplate } from "./database-client.js";
 import type { DatabaseDefinition } from "./definition-schema.js";
 import { type ClientProgram, createProgramClient, type ProgramContext } from "./program-client.js";
 import type { ReplyForms } from "./reply-forms.js";
-import { findTemplates } from "./templates/protocols.js";
-import { type ClientFiles, OPERATIONS } from "./templates/template.js";
+import { findTemplates, hasLists } from "./templates/protocols.js";
+import { type ClientFiles, METHODS } from "./templates/template.js";
 import { createTemplateClient, type FindEndpoint } from "./templates/template-client.js";
 import type { TlsSettings } from "./tls.js";
 import { decodeValues, WrittenValues } from "./written-values.js";
@@ -126,7 +126,8 @@ function refuseToConnect(): never {
 export function listOperations(definition: DatabaseDefinition): readonly string[] {
   const { client } = definition;
   if (client === undefined) {
-    return OPERATIONS.filter((f) => findTemplates(definition)?.requests[f] !== undefined);
+    const methods = METHODS.filter((f) => findTemplates(definition)?.requests[f] !== undefined);
+    return hasLists(definition) ? [...methods, "transact"] : methods;
   }
   if (typeof client !== "function") return client.operations ?? ["read", "write"];
 

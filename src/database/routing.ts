@@ -139,8 +139,11 @@ export function forgetUnaddressedNodes(
 ): ClusterClients {
   if (OPERATIONS.every((f) => addressesNode(definition, f))) return clients;
 
-  const nameNode = (op: Invocation, node: string): string =>
-    addressesNode(definition, listKinds(op)[0]!) ? node : UNKNOWN_NODE;
+  const nameNode = (op: Invocation, node: string): string => {
+    const kind = listKinds(op)[0]!;
+    const request = op.f === "txn" && kind === "read" ? "readList" : kind;
+    return addressesNode(definition, request) ? node : UNKNOWN_NODE;
+  };
   return {
     ...clients,
     serving: addressesNode(definition, "read") ? clients.serving : "unaddressed",

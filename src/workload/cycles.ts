@@ -5,7 +5,7 @@ import { uniformIndex, zipf } from "../../checker/base/random.js";
 import { choice, integer, option, type Values } from "../option.js";
 import { generateStatefulOps } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
-import { readOf, txn, txnWorkload } from "./micro-ops.js";
+import { finalTxnReads, readOf, txn, txnWorkload } from "./micro-ops.js";
 import { defineWorkload } from "./workload.js";
 
 const LENGTH = integer({ min: 1, max: 1000 });
@@ -64,6 +64,10 @@ const defineCycles = (name: "list-append" | "rw-register", operations: string, f
         ...txnWorkload(name === "list-append" ? "append" : "w", (seed) =>
           cycleOps(name === "list-append", { ...given, keyCount, maxTxnLength }, seed),
         ),
+        // The client may have no longer transactions, so the read-back has none either.
+        ...(maxTxnLength === 1 && {
+          readBack: (keys, { concurrency }) => finalTxnReads(keys, concurrency, 1),
+        }),
         check: { name, consistency: ["strict-serializable"] },
       };
     },

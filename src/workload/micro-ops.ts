@@ -66,9 +66,13 @@ const FINAL_KEYS = 8;
  * Reads every key once, several keys per transaction, and distributes the transactions over the
  * threads.
  */
-export function finalTxnReads(keys: readonly string[], concurrency: number): Generator {
+export function finalTxnReads(
+  keys: readonly string[],
+  concurrency: number,
+  keysPerTxn = FINAL_KEYS,
+): Generator {
   const parts: string[][] = [];
-  for (let i = 0; i < keys.length; i += FINAL_KEYS) parts.push(keys.slice(i, i + FINAL_KEYS));
+  for (let i = 0; i < keys.length; i += keysPerTxn) parts.push(keys.slice(i, i + keysPerTxn));
   return eachThread((thread) =>
     andThen(
       ...parts

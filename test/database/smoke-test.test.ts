@@ -1176,3 +1176,74 @@ test.each<[string, Store, RegExp]>([
     /client.write: the value was stored/,
   ],
 ])("a client that returns %s is refused", (_, store, says) => expectRefusal(store, says));
+
+const LISTS = {
+  append: { path: "/list/{key}" },
+  readList: { path: "/list/{key}", value: "/items" },
+};
+
+/** Both nodes have the same lists, to which `add` adds an element. The dump leaves them out. */
+function keepLists(add: (list: readonly string[], element: string) => readonly string[]): Store {
+  const lists = new Map<string, readonly string[]>();
+  const node: Follower = (data, request) => {
+    const { method, path, body } = request;
+    if (!path.startsWith("/list/")) return answer(data, request);
+    if (method === "POST") lists.set(path, add(lists.get(path) ?? [], body));
+    return lists.has(path) ? [200, { items: lists.get(path) }] : [404];
+  };
+  return { leader: node, follower: node, http: { ...LISTS, dump }, more: { edgeCases: [] } };
+}
+
+const addToEnd = (list: readonly string[], element: string) => [...list, element];
+
+test.each([
+  ["adds each element to the end", addToEnd, "valid", ""],
+  ["repeats an append", (list, element) => [...list, element, element], "invalid", "twice"],
+  [
+    "swaps appends",
+    (list, element) => list.toSpliced(list.length === 3 ? 2 : list.length, 0, element),
+    "invalid",
+    "order",
+  ],
+] as const satisfies [string, typeof addToEnd, string, string][])(
+  "with the requests for lists, a store that %s gets its verdict",
+  async (_, add, expected, says) => {
+    const { status, because } = await runStore(keepLists(add), { workload: "list-append" });
+    expect([status, because]).toEqual([expected, expect.stringContaining(says)]);
+  },
+);
+
+test.each<[string, Store, RegExp]>([
+  [
+    "an append that adds to the front",
+    keepLists((list, element) => [element, ...list]),
+    /http.readList: 731901 and then 842017 were appended, but the read does not return a list/,
+  ],
+  [
+    "a list in another place of the reply",
+    { ...keepLists(addToEnd), http: { ...LISTS, readList: { path: "/list/{key}" } } },
+    /http.readList: [^]*\{"items":\["731901","842017"\]\}/,
+  ],
+  [
+    "an append with a wrong path",
+    { ...keepLists(addToEnd), http: { ...LISTS, append: { path: "/push/{key}" } } },
+    /http.append: the append fails, although writes succeed/,
+  ],
+  [
+    "an append whose errors could pass for successes",
+    { ...keepLists(addToEnd), http: { ...LISTS, write: { ...write, ok: [{ "/status": "ok" }] } } },
+    /http.append.ok: only the request for registers lists its successes/,
+  ],
+  [
+    "an append without a read of the list",
+    { http: { append: LISTS.append } },
+    /http.readList.*lists need both append and readList/,
+  ],
+])("%s is a mistake in the definition", (_, store, says) => expectRefusal(store, says));
+
+test("the requests for lists allow no transaction of several steps", async () => {
+  const flags = { workload: "list-append", set: { "workload.max-txn-length": "2" } };
+  await expect(runStore(keepLists(addToEnd), flags)).rejects.toThrow(
+    "allow only workload.max-txn-length=1",
+  );
+});

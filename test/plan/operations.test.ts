@@ -52,6 +52,23 @@ test("a gate needs an effect of each action, and has clusters for upgrades and e
   expect(await listPrefixes({ promises: { transactions: null, watch: false } })).toBe("");
 });
 
+test("a gate runs list-append with the requests for lists, if the store is linearizable", async () => {
+  const listPrefixes = async (redis: object, promises = {}) => {
+    const { subjects } = await load({ client: undefined, redis, promises });
+    return subjects.map(({ prefix }) => prefix).join("");
+  };
+  const registers = { read: { send: "GET {key}" }, write: { send: "SET {key} {value}" } };
+  const lists = {
+    ...registers,
+    append: { send: "RPUSH {key} {value}" },
+    readList: { send: "LRANGE {key} 0 -1" },
+  };
+
+  expect(await listPrefixes(registers)).toBe("");
+  expect(await listPrefixes(lists)).toBe("list-append: ");
+  expect(await listPrefixes(lists, { registers: "sequential" })).toBe("");
+});
+
 test("walks have each action before, during and after outages, and their lines give the same walk", async () => {
   const { resolved, walks } = await drawWalks({ actions: ACTIONS });
   const steps = walks.flatMap((walk) => readWalk(walk, resolved)!.steps);

@@ -3,7 +3,7 @@
  * request with its outcome. This file defines attempts, and the predicates on them.
  */
 
-import type { Json } from "../../../checker/base/json.js";
+import { isArray, type Json } from "../../../checker/base/json.js";
 import { DefiniteError } from "../definition.js";
 import {
   FOLLOWER,
@@ -58,6 +58,10 @@ export const isAbsent = ({ value }: Attempt) => value === null;
 
 /** Whether the read returned the value that was written. */
 export const shows = ({ value, of }: Attempt) => value === of.value;
+
+/** Whether the read of a list returned the element that was appended. */
+export const showsElement = ({ value = null, of }: Attempt) =>
+  isArray(value) && value.includes(of.value);
 
 /** Whether the node has understood the request and refused it. */
 export const isRefused = ({ value, reply }: Attempt) =>

@@ -32,6 +32,8 @@ const OPERANDS: { readonly [f in Operation]: readonly string[] } = {
   delete: ["key"],
   cas: ["key", "from", "to"],
   dump: [],
+  append: ["key", "value"],
+  readList: ["key"],
 };
 
 /** The statuses with which stores answer when they give up waiting, for example for a quorum. */
@@ -62,6 +64,7 @@ function findRequestMistake(
   texts: ReturnType<Protocol["listParts"]>,
 ): Mistake | null {
   const { value = "" } = spec;
+  const isRead = f === "read" || f === "readList";
   const body = texts.find(([field]) => field === "body")?.[1];
   const expected = OPERANDS[f].map((name) => `{${name}}`);
   const allowed = [...expected, ...ID_NAMES.map((name) => `{${name}}`)];
@@ -83,7 +86,7 @@ function findRequestMistake(
     }
   }
 
-  const sent = [...texts.map(([, text]) => text), f === "read" ? value : ""].join();
+  const sent = [...texts.map(([, text]) => text), isRead ? value : ""].join();
   const unsent = expected.find((placeholder) => !sent.includes(placeholder));
   if (unsent !== undefined) {
     return {
@@ -99,10 +102,9 @@ function findRequestMistake(
   for (const field of ["notDone", "absent", "mismatch"] as const) {
     const status = spec[field]?.find((pattern) => SERVER_ERRORS.includes(pattern));
     if (typeof status !== "number") continue;
-    const why =
-      f === "read"
-        ? "the key may exist"
-        : "the write may have been stored on some nodes, and survive";
+    const why = isRead
+      ? "the key may exist"
+      : "the write may have been stored on some nodes, and survive";
     return {
       field: [field],
       problem: `after status ${status} ${why}, so kvtest could accuse a correct store`,

@@ -9,7 +9,7 @@
  * a warning, and are left to the run.
  */
 
-import { isObject, type Json, sameJson } from "../../../checker/base/json.js";
+import { isArray, isObject, type Json, sameJson } from "../../../checker/base/json.js";
 import { previewValue } from "../../core/encoding.js";
 import { DefiniteError } from "../definition.js";
 import { findEndpoint } from "../reachable-cluster.js";
@@ -50,6 +50,7 @@ import {
   type IdleRequests,
   type Results,
   type Survey,
+  type TriedList,
   VALUES,
 } from "./survey.js";
 
@@ -90,6 +91,7 @@ const RULES: {
   missingKey: checkAbsence,
   readBack: checkReads,
   holders: checkHolders,
+  list: checkList,
   doubtfulWrites: checkHiddenRefusals,
   casAtFollowers: checkHiddenRefusals,
   deletionAtFollowers: checkHiddenRefusals,
@@ -549,6 +551,55 @@ function checkHiddenRefusals({ worked, idle }: IdleRequests, survey: Survey): Fi
       ? ""
       : `. If a reply that names the leader never has an effect, also add redirect: ${pointer}`;
   return { ...mistake, correction: ok, advice: ifAcknowledged + redirect };
+}
+
+/**
+ * A new list must be empty, and then have two appends in their order. Elements that are repeated are
+ * left to the run, because no mistake in a definition explains them.
+ */
+function checkList({ before, appends, after }: TriedList, survey: Survey): Finding {
+  const failed = appends.find((append) => !hasSucceeded(append));
+  if (failed !== undefined) {
+    const problem = "the append fails, although writes succeed";
+    return isRefused(failed) || isFinal(failed)
+      ? { ...blame(survey, failed), problem, advice: COMPARE }
+      : warn("an append failed", failed);
+  }
+  if (!isAnswered(after) && !isFinal(after)) return warn("the read of a list failed", after);
+
+  const { value: list = null } = after;
+  const [first, second] = appends.map(({ of }) => of.value);
+  const isInOrder =
+    isArray(list) && list.includes(first!) && list.indexOf(first!) < list.lastIndexOf(second!);
+  if (!isInOrder) {
+    return {
+      ...blame(survey, after),
+      problem: `${previewValue(first!)} and then ${previewValue(second!)} were appended, but the read does not return a list of them in this order`,
+      evidence: quote(...appends, after),
+      advice: `append must add to the end, and readList must return the whole list in JSON, at the place that its field value names; ${TEST_ANYWAY}`,
+    };
+  }
+
+  if (!isAbsent(before)) {
+    if (!isAnswered(before)) return warn("the read of a new list failed", before);
+    const problem = "the reply for a list that was never written does not count as absent";
+    const advice = "list what only this reply has, such as { /items: null }";
+    return { ...blame(survey, before, "absent"), problem, advice };
+  }
+
+  const unlisted = requireListed(appends, survey);
+  if (unlisted !== null) return unlisted;
+
+  // A store that refuses with the status of a success may do the same for lists.
+  const lacksOk = ({ f }: Attempt) =>
+    survey.mayHideRefusals(f) && !survey.mayHideRefusals(f === "append" ? "write" : "read");
+  const doubtful = [...appends, after].find(lacksOk);
+  if (doubtful === undefined) return null;
+  return {
+    ...blame(survey, doubtful, "ok"),
+    problem: "only the request for registers lists its successes, so an error could pass for one",
+    advice: "list in ok what only a success has",
+  };
 }
 
 /** All client nodes must answer reads. */

@@ -21,9 +21,11 @@ import {
   isAnswered,
   isFinal,
   isMisread,
+  isRefused,
   listNodes,
   looksOk,
   shows,
+  showsElement,
 } from "./attempt.js";
 import { findTemplateMistake, listWriteVariants } from "./corrections.js";
 import { findHolders } from "./count-copies.js";
@@ -35,6 +37,7 @@ import {
   type IdleRequests,
   type Results,
   type Survey,
+  type TriedList,
   VALUES,
 } from "./survey.js";
 import { tryEdgeCases } from "./try-edge-cases.js";
@@ -237,6 +240,12 @@ const PROBES: readonly Probe[] = [
     },
   },
 
+  {
+    name: "list",
+    applies: (survey) => survey.templates !== null && canTry(survey, "transact"),
+    send: tryList,
+  },
+
   // All requests are sent with unusual keys and values.
   { name: "edgeCases", applies: ({ overwritten }) => overwritten !== null, send: tryEdgeCases },
 
@@ -244,8 +253,8 @@ const PROBES: readonly Probe[] = [
   // mean anything, so it is not sent.
   {
     name: "transactions",
-    applies: ({ operations, definition }) =>
-      operations.includes("transact") && definition.workloads === undefined,
+    applies: ({ operations, definition: { client, workloads } }) =>
+      client !== undefined && operations.includes("transact") && workloads === undefined,
     send: (sender, { clientNodes, missingEntry }) =>
       sender.sendAll(clientNodes.map((node) => ask("transact", missingEntry, node))),
   },
@@ -281,6 +290,25 @@ const isDeleted = ({ results }: Survey) => results.deletion?.read.value === null
 /** Lists a read of the key of each of the `changes` at every client node. */
 const askEverywhere = ({ clientNodes }: Survey, changes: Attempts) =>
   changes.flatMap(({ of }) => clientNodes.map((node) => ask("read", of, node)));
+
+/** Reads a new list, appends two elements to it, and reads it until it has the second. */
+async function tryList(sender: Sender, survey: Survey): Promise<TriedList> {
+  const { writer } = survey.overwritten!;
+  const reader = survey.chooseReader(writer);
+  const first = survey.entryOf(writer, "list");
+  const second = { ...first, value: VALUES.second };
+  const before = await sender.retry(ask("readList", first, reader), isAnswered);
+
+  const appends = [await sender.retry(ask("append", first), isAnswered)];
+  if (appends.every(hasSucceeded)) {
+    appends.push(await sender.retry(ask("append", second), isAnswered));
+  }
+
+  const isDone = (read: Attempt) => showsElement(read) || isRefused(read);
+  const waitMs = appends.every(hasSucceeded) ? survey.waitMs : 0;
+  const after = await sender.retry(ask("readList", second, reader), isDone, waitMs);
+  return { before, appends, after };
+}
 
 /** After one round of failed writes, it is worth looking for another cause than an election. */
 const WRITE_ROUND_MS = 1000;

@@ -218,6 +218,8 @@ function listOperands({ f, of: { key, value }, to = value }: Request): readonly 
     delete: [key],
     dump: [],
     transact: [[["r", key, null]]],
+    readList: [[["r", key, null]]],
+    append: [[["append", key, value]]],
   }[f];
 }
 
@@ -225,7 +227,8 @@ function listOperands({ f, of: { key, value }, to = value }: Request): readonly 
 function callMethod(client: DatabaseClient, request: Request, options: OperationOptions) {
   const { f, of } = request;
   const args = [...listOperands(request), { ...options, ...(f === "dump" && { prefix: of.key }) }];
-  return Reflect.apply(Reflect.get(client, f)!, client, args) as Promise<Json | undefined>;
+  const method = f === "append" || f === "readList" ? "transact" : f;
+  return Reflect.apply(Reflect.get(client, method)!, client, args) as Promise<Json | undefined>;
 }
 
 /** Reports the call of a `client` as a request and a reply, so that the same rules apply to it. */
@@ -257,6 +260,6 @@ function findValueOfKey({ f, of, listsKeys }: Request, result: Json | undefined)
   if (f === "read") return requireJson(result);
   if (listsKeys) return Object.keys(result as JsonObject);
   if (f === "dump") return (result as JsonObject)[of.key];
-  const [step = null] = f === "transact" ? (result as readonly Json[]) : [];
+  const [step = null] = f === "transact" || f === "readList" ? (result as readonly Json[]) : [];
   return isArray(step) ? step[2] : null;
 }

@@ -46,6 +46,7 @@ export interface Results {
   secondDeletion: Attempt;
   deletionAtFollowers: IdleRequests;
   dumpAfterDeletion: Attempts;
+  list: TriedList;
   edgeCases: TriedEdgeCases;
   transactions: Attempts;
 }
@@ -64,6 +65,14 @@ export interface FirstWrites {
 interface Change {
   readonly request: Attempt;
   readonly read?: Attempt;
+}
+
+/** Two appends to a new list, one after the other, with a read before and a read after them. */
+export interface TriedList {
+  readonly before: Attempt;
+  /** The appends end with the first that has failed. */
+  readonly appends: Attempts;
+  readonly after: Attempt;
 }
 
 /** The `idle` requests count as successes, but got other replies than those that `worked`. */

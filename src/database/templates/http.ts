@@ -25,7 +25,7 @@ import {
 } from "./template.js";
 
 const requestFields = {
-  /** Default: GET for read and dump, PUT for write, DELETE for delete, POST for cas. */
+  /** Default: PUT for write, DELETE for delete, POST for cas and append, otherwise GET. */
   method: z
     .string()
     .regex(/^[A-Za-z]+$/, "expected a method such as PUT")
@@ -39,7 +39,10 @@ const requestFields = {
     ),
   /** The content type defaults to JSON, a form or plain text, as the body looks. */
   headers: requestHeaders,
-  /** Default: {value} for a write that has it nowhere else, {"from":{from},"to":{to}} for cas. */
+  /**
+   * Default: {value} for a write or append that has it nowhere else, {"from":{from},"to":{to}} for
+   * cas.
+   */
   body: z.string(`expected a text in quotes, such as '{"value":"{value}"}'`).exactOptional(),
 };
 
@@ -132,8 +135,9 @@ export function addDefaults(
   spec: HttpRequest,
 ): HttpRequest & { readonly method: string } {
   const outside = JSON.stringify([spec.path, spec.headers]);
-  if (f === "write") {
-    return { method: "PUT", ...(!outside.includes("{value}") && { body: "{value}" }), ...spec };
+  if (f === "write" || f === "append") {
+    const method = f === "write" ? "PUT" : "POST";
+    return { method, ...(!outside.includes("{value}") && { body: "{value}" }), ...spec };
   }
   if (f === "cas") {
     return {

@@ -6,7 +6,7 @@ import { HTTP, httpTemplate } from "./http.js";
 import { REDIS, redisTemplate } from "./redis.js";
 import { SHELL, shellTemplate } from "./shell.js";
 import { TCP, tcpTemplate } from "./tcp.js";
-import { OPERATIONS, type Place, type Protocol, type Requests } from "./template.js";
+import { METHODS, type Place, type Protocol, type Requests } from "./template.js";
 
 export const templateFields = {
   http: httpTemplate.exactOptional(),
@@ -47,13 +47,17 @@ export function findTemplates(definition: TemplateFields): Templates | null {
   return { name, protocol: PROTOCOLS[name], requests: definition[name]! };
 }
 
-/** Where the requests have the key, or values. */
+/** Whether the definition has the requests `append` and `readList`. */
+export const hasLists = (definition: TemplateFields): boolean =>
+  findTemplates(definition)?.requests.append !== undefined;
+
+/** Where the requests for registers have the key, or values. */
 export function listPlaces(
   { protocol, requests }: Templates,
   operand: "key" | "value",
 ): readonly Place[] {
   const placeholder = operand === "key" ? /\{key\}/ : /\{(?:value|from|to)\}/;
-  const parts = OPERATIONS.flatMap((f) =>
+  const parts = METHODS.flatMap((f) =>
     requests[f] === undefined ? [] : protocol.listParts(f, requests[f]),
   );
   return parts.flatMap(([, text, place]) => (placeholder.test(text) ? place : []));

@@ -4,14 +4,15 @@
  */
 
 import { randomInt } from "node:crypto";
-import { isObject, type Json } from "../../../checker/base/json.js";
+import { isArray, isObject, type Json } from "../../../checker/base/json.js";
+import type { MicroOp } from "../../../checker/base/micro-op.js";
 import { errorMessage } from "../../../checker/base/text.js";
 import type { Exchange, Reply } from "../../core/client.js";
 import type { Address, Endpoint } from "../../core/endpoint.js";
 import { formatReply, shorten } from "../../core/exchange-text.js";
 import { type DatabaseClient, DefiniteError, type OperationOptions } from "../database-client.js";
 import type { ReplyForms } from "../reply-forms.js";
-import { decodeValues, markUnexpected, WrittenValues } from "../written-values.js";
+import { decodeText, decodeValues, markUnexpected, WrittenValues } from "../written-values.js";
 import { fetchReply, type HttpRequest } from "./http.js";
 import type { Templates } from "./protocols.js";
 import {
@@ -22,6 +23,7 @@ import {
   FOLLOWER,
   findRedirect,
   followPointer,
+  fromBase64,
   isAbsent,
   isOk,
   isSuccess,
@@ -86,7 +88,7 @@ export function createTemplateClient(
   const connections = new Connections(templates, at, { cwd, boundary, nodes, tls, findEndpoint });
   const send = connections.send.bind(connections);
   const values = WrittenValues.of(templates.requests);
-  const { read, write, delete: remove, cas, dump } = templates.requests;
+  const { read, write, delete: remove, cas, dump, append, readList } = templates.requests;
 
   /**
    * A value that is much longer than all that were written is still a wrong value, but is kept
@@ -98,21 +100,31 @@ export function createTemplateClient(
     return isLong ? `${shorten(text, ERROR_LENGTH)} (${text.length} characters)` : found;
   };
 
-  return decodeValues(values, {
-    async read(key: string, options: OperationOptions) {
-      const reply = await send("read", { key }, options);
-      if (matches(read.notDone ?? [], reply, key)) throw new Error(describe(reply));
-      if (matches(read.absentOrFailed ?? [], reply, key)) {
-        if (values.existing.has(key)) {
-          throw new AbsentOrFailed(`no value, or a failure: ${describe(reply)}`);
-        }
-        return null;
-      }
+  /** Sends a read. `interpret` gets the replies that the definition does not list as failures. */
+  const readKey = async (
+    f: "read" | "readList",
+    key: string,
+    options: OperationOptions,
+    interpret: (reply: ParsedReply) => Json,
+  ): Promise<Json> => {
+    const { notDone = [], absentOrFailed = [] } = templates.requests[f]!;
+    const reply = await send(f, { key }, options);
+    if (matches(notDone, reply, key)) throw new Error(describe(reply));
+    if (matches(absentOrFailed, reply, key)) {
+      if (!values.existing.has(key)) return null;
+      throw new AbsentOrFailed(`no value, or a failure: ${describe(reply)}`);
+    }
 
-      const found = interpretRead(read, reply, { key, values, forms });
-      if (found !== null) values.existing.add(key);
-      return limit(found);
-    },
+    const found = interpret(reply);
+    if (found !== null) values.existing.add(key);
+    return found;
+  };
+
+  return decodeValues(values, {
+    read: (key: string, options: OperationOptions) =>
+      readKey("read", key, options, (reply) =>
+        limit(interpretRead(read, reply, { key, values, forms })),
+      ),
     async write(key: string, value: Json, options: OperationOptions) {
       if (value === null) forms?.addOtherChange(key, null);
       requireOk(write, await send("write", { key, value }, options), key);
@@ -162,6 +174,24 @@ export function createTemplateClient(
           return [key, limit(value === undefined ? entry : value)] as const;
         });
         return Object.fromEntries(entries);
+      },
+    }),
+    ...(append && {
+      // Two requests would not be atomic, so a transaction has only one step.
+      async transact(steps: readonly MicroOp[], options: OperationOptions) {
+        const [step] = steps;
+        if (steps.length !== 1 || (step?.[0] !== "append" && step?.[0] !== "r")) {
+          throw new DefiniteError("unsupported", "a request is one append, or one read of a list");
+        }
+
+        const [f, key, value] = step;
+        if (f === "r") {
+          const interpret = (reply: ParsedReply) => requireList(readList!, reply, key);
+          return [[f, key, await readKey("readList", key, options, interpret)]];
+        }
+        requireOk(append, await send("append", { key, value }, options), key);
+        values.existing.add(key);
+        return [step];
       },
     }),
     close: () => connections.close(),
@@ -271,6 +301,22 @@ function requireValue(spec: ReplyRules, reply: ParsedReply, key: string): Json {
   const lacks =
     reading.kind === "missing" ? `invalid reply (expected ${spec.value ?? "JSON"}): ` : "";
   throw new Error(lacks + describe(reply));
+}
+
+/** Returns the list in a reply, or null if it is empty or does not exist. */
+function requireList(spec: ReplyRules, reply: ParsedReply, key: string): Json {
+  // A reply without a body may be a failure. Outside of HTTP, the default of `absent` is too vague.
+  const rules = reply.code === undefined ? spec : { absent: [], ...spec };
+  const list = decodeText(requireValue(rules, reply, key));
+  if (list === null && (reply.text.trim() !== "" || isAbsent(rules, reply, key))) return null;
+  if (!isArray(list)) {
+    throw new Error(`invalid reply (expected a list in JSON): ${describe(reply)}`);
+  }
+
+  const isEncoded = spec.base64?.includes("value") === true;
+  const decode = (element: Json): Json =>
+    isEncoded && typeof element === "string" ? (fromBase64(element) ?? element) : element;
+  return list.length === 0 ? null : list.map(decode);
 }
 
 /**

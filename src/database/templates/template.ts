@@ -130,6 +130,13 @@ export const requestsOf = <Request extends z.ZodType>(template: Request) => ({
    * value, `value` says where that is, as in /data/{key}/value.
    */
   dump: template.exactOptional(),
+  /**
+   * Adds {value} to the end of the list at {key}, which may be new. With it and `readList`, a gate
+   * also runs the workload list-append, which shows writes that are repeated or reordered.
+   */
+  append: template.exactOptional(),
+  /** Returns the whole list at {key} as a list in JSON, with the oldest element first. */
+  readList: template.exactOptional(),
 });
 
 /** The requests that read and write a key, and what their replies mean. */
@@ -137,7 +144,9 @@ export type Requests<Request extends ReplyRules = ReplyRules> = Parsed<
   ReturnType<typeof requestsOf<z.ZodType<Request>>>
 >;
 
-export const OPERATIONS = ["read", "write", "delete", "cas", "dump"] as const;
+/** The requests for which a client has methods of the same names. Those for lists make `transact`. */
+export const METHODS = ["read", "write", "delete", "cas", "dump"] as const;
+export const OPERATIONS = [...METHODS, "append", "readList"] as const;
 export type Operation = (typeof OPERATIONS)[number];
 
 /**

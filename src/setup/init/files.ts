@@ -51,7 +51,7 @@ const COMMENTS: { readonly [field in keyof DatabaseDefinition]?: string } = {
   ...Object.fromEntries(
     PROTOCOL_NAMES.map((name) => [
       name,
-      "A write without a successful reply is unknown: it may have taken effect.",
+      "A write without a successful reply is unknown: it may have taken effect.\nIf the store has lists, add the requests append and readList. They show repeated and reordered writes.",
     ]),
   ),
   clientNodes: "The nodes that answer reads. leader: clients read only at the current leader.",
