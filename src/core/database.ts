@@ -235,7 +235,10 @@ export const toleranceFields = {
   withoutFaults: z
     .array(z.enum<string[]>([...FAULT_KINDS, "kill-all", "mixed-versions"]))
     .exactOptional(),
-  /** How many writes a node must miss so that it needs a snapshot to catch up. Default: 1250. */
+  /**
+   * How many writes a node must miss so that it needs a snapshot to catch up. With at most 100, the
+   * walks of every mix have such a step, and otherwise only those of `bulk`. Default: 1250.
+   */
   writesUntilSnapshot: z.int().min(1).max(100_000).exactOptional(),
 };
 

@@ -48,6 +48,8 @@ interface Allowed {
   readonly hasFiles: boolean;
   readonly hasRegisters: boolean;
   readonly hasEdgeCases: boolean;
+  /** Whether the definition says that a step of many writes leads to a snapshot. */
+  readonly hasEarlySnapshots: boolean;
 }
 
 export interface Mix {
@@ -108,6 +110,15 @@ const BUSY: Partial<Lists> = {
   until: ["a moment"],
   latency: [0, LATENCIES["slow links"]],
 };
+
+/**
+ * If a database takes snapshots early, the walks of every mix begin with these steps: a node misses
+ * enough writes for one, and then catches up or restarts.
+ */
+const EARLY_SNAPSHOT: readonly Partial<Lists>[] = [
+  { ...ABSENCE, until: ["many writes"] },
+  { ...ABSENCE, restarts: ["none", "one", "all"] },
+];
 
 const hasOutages = ({ faults }: Allowed): boolean =>
   faults.some((kind) => ["partition", "kill", "pause"].includes(kind));
@@ -290,20 +301,19 @@ function findAllowed(input: PlanInput, cast = createCast(input, { leader: null }
     hasFiles,
     hasRegisters,
     hasEdgeCases: hasRegisters && support.hasEdgeCases === true,
+    hasEarlySnapshots: (tolerance.writesUntilSnapshot ?? Infinity) <= MANY_WRITES,
   };
 }
 
 /** Leaves out of some lists what the test does not allow. A list may become empty. */
 function restrict(lists: Lists, input: PlanInput, allowed: Allowed): Lists {
   const { nodes, simulated, nemesis } = input.test;
-  const { writesUntilSnapshot = Infinity } = input.database.tolerance;
   const allowsAll = (faults: Parameters<typeof listEffects>[0]): boolean =>
     listEffects(faults).every((name) => allowed.faults.includes(name));
   const canReset = input.database.support.faults.cutModes?.includes("reset") === true;
 
   // A campaign draws settings, which may make snapshots frequent, and has the time for them.
-  const mayCompactEarly =
-    !simulated && (nemesis.random === true || writesUntilSnapshot <= MANY_WRITES);
+  const mayCompactEarly = allowed.hasEarlySnapshots || (!simulated && nemesis.random === true);
   const allowsEnd = (name: Step["until"]): boolean => {
     const { countsMessages, needsRegisters } = ENDS[name];
     if (name === "many writes") return mayCompactEarly;
@@ -378,7 +388,8 @@ export function drawWalk(input: PlanInput, cast: Cast, request: WalkRequest): Tr
   const { mix, number, isAimed, effect } = request;
   const { steps: rows, aim, isSwarm }: Mix = MIXES[mix];
   const allowed = findAllowed(input, cast);
-  const lists = rows.map((row, i) =>
+  const first = allowed.hasEarlySnapshots && !isAimed ? EARLY_SNAPSHOT : [];
+  const lists = [...first, ...rows].map((row, i) =>
     restrict({ ...USUAL, ...row, ...(isAimed && aim?.steps[i]) }, input, allowed),
   );
 
@@ -443,7 +454,7 @@ function drawStep(lists: Lists, context: StepContext): Step {
 
   // Taking the same node away again would change nothing, so such a step gets other nodes. A
   // read-back asks the node that has missed the most.
-  const behind = until === "read-back" && earlier.find((one) => one.until !== "write")?.away[0];
+  const behind = until === "read-back" && earlier.findLast((one) => one.until !== "write")?.away[0];
   let ordered = drawn[0] === earlier.at(-1)?.away[0] ? drawn.toReversed() : drawn;
   if (behind) ordered = [behind, ...drawn.filter((node) => node !== behind)];
   // The nodes that come back lag while they catch up.

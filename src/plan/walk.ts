@@ -163,7 +163,7 @@ const ARRIVAL = 0.01;
 
 /** A moment lasts this long, and longer by so many trips of a message to a lagging node. */
 const MOMENT = { ms: 300, trips: 5 };
-/** The writes of a step that ends after many. Nearly each edge case is drawn by one of their keys. */
+/** The most writes of a step that ends after many. Nearly each edge case is drawn by one of their keys. */
 export const MANY_WRITES = 100;
 /** The time that a step allows for each of many writes, while other clusters share the machine. */
 const SLOW_WRITE_MS = 32;
@@ -191,8 +191,8 @@ export const ENDS: Record<Step["until"], End> = {
   // A store that compacts its log early must now send a snapshot. The first requests to the absent
   // nodes have timed out meanwhile, so they get another, which is open when they return.
   "many writes": {
-    actions: ({ away, present }, { limitMs }) => [
-      repeatMany(MANY_WRITES, repeat("write", present, limitMs)),
+    actions: ({ away, present }, { limitMs, writesUntilSnapshot }) => [
+      repeatMany(Math.min(writesUntilSnapshot, MANY_WRITES), repeat("write", present, limitMs)),
       { kind: "send", request: "write", to: away, count: away.length },
     ],
   },

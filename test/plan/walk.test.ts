@@ -15,7 +15,7 @@ import { findReached } from "../../src/diagnosis/outline.js";
 import { runResolvedTest } from "../../src/harness/run-test.js";
 import { createCast } from "../../src/plan/cast.js";
 import { drawWalk, listMixes, type MixName } from "../../src/plan/mixes.js";
-import { buildWalk } from "../../src/plan/walk.js";
+import { buildWalk, readWalk } from "../../src/plan/walk.js";
 import { parseWalk } from "../../src/plan/walk-text.js";
 import { planReference, unfoldPlan } from "../config/plan-test.js";
 import { longTest } from "../support/long-tests.js";
@@ -117,6 +117,18 @@ test.each([
 ])("with a snapshot after %d writes, some steps have enough for one: %s", async (writes, has) => {
   const walks = drawWalks(await planStore({ writesUntilSnapshot: writes }), "usual");
   expect(walks.some(({ lines }) => lines!.join().includes("until many writes"))).toBe(has);
+});
+
+test("with early snapshots, every mix has steps of that many writes, and restarts after them", async () => {
+  const resolved = await planStore({ writesUntilSnapshot: 37 });
+  for (const { name } of listMixes(resolved)) {
+    const walks = drawWalks(resolved, name);
+    for (const { actions } of walks) {
+      expect(actions, name).toContainEqual(expect.objectContaining({ kind: "repeat", count: 37 }));
+    }
+    const steps = walks.map((walk) => readWalk(walk, resolved)!.steps[1]!);
+    expect(new Set(steps.map(({ restarts }) => restarts.length)), name).toContain(3);
+  }
 });
 
 test("a node misses as many writes as its database needs for a snapshot, and has time for them", async () => {
