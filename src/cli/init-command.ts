@@ -42,6 +42,7 @@ import {
   listOwnSteps,
   listSteps,
   OPEN,
+  SNAPSHOT_STEP,
   SOURCE_VARIABLE,
 } from "../setup/init/files.js";
 import { learnReplies, UnacknowledgedWrites } from "../setup/init/learn.js";
@@ -370,16 +371,15 @@ async function describeOwnStore(dir: string, givenFlags: InitFlags) {
     return failover === undefined ? undefined : format(failover);
   };
 
+  const completeOpen = `complete the line of ${SUITE} that is marked ${OPEN}, and try it with npx kvtest doctor`;
   return {
     suite: format(definition.failover),
     addFailover: definition.failover === undefined && open === null ? addFailover : null,
     steps: listOwnSteps({ ...draft, ...learned }),
-    next:
-      open === null
-        ? []
-        : [
-            `complete the line of ${SUITE} that is marked ${OPEN}, and try it with npx kvtest doctor`,
-          ],
+    next: [
+      ...(open === null ? [] : [completeOpen]),
+      ...(definition.writesUntilSnapshot === undefined ? [SNAPSHOT_STEP] : []),
+    ],
     isOpen: open !== null,
   };
 }

@@ -37,6 +37,13 @@ const WORKLOAD_GROUPS = [
   ["log"],
 ];
 
+/** kvtest cannot see whether a node has taken a snapshot, and usual thresholds are out of its reach. */
+const UNKNOWN_SNAPSHOTS: Remark = {
+  what: "perhaps snapshots",
+  why: "make them frequent, and state writesUntilSnapshot",
+  isOptIn: true,
+};
+
 /**
  * Lists the subjects of a search, beginning with the test itself. A further test that does not fit
  * the options of that one is listed as not tested.
@@ -53,7 +60,9 @@ export function listSubjects(first: ResolvedTest) {
   const groups = [names.filter((name) => name !== "data"), names.filter((name) => name === "data")];
   const subjects = groups.filter(({ length }) => length > 0).map(select);
 
-  const untested: Remark[] = [];
+  const { info, tolerance } = first.database;
+  const knowsSnapshots = info.isBuiltIn || tolerance.writesUntilSnapshot !== undefined;
+  const untested: Remark[] = knowsSnapshots ? [] : [UNKNOWN_SNAPSHOTS];
   for (const { name, options } of listFurtherTests(first)) {
     const other = resolveTest(withOptions(loaded, options), test.seed);
     if (other.ok) {

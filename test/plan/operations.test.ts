@@ -69,6 +69,11 @@ test("a gate runs list-append with the requests for lists, if the store is linea
   expect(await listPrefixes(lists, { registers: "sequential" })).toBe("");
 });
 
+test("a pass says that snapshots may not have been tested, unless the definition says when they come", async () => {
+  expect((await load({})).untested).toMatchObject([{ what: "perhaps snapshots" }]);
+  expect((await load({ writesUntilSnapshot: 50 })).untested).toEqual([]);
+});
+
 test("walks have each action before, during and after outages, and their lines give the same walk", async () => {
   const { resolved, walks } = await drawWalks({ actions: ACTIONS });
   const steps = walks.flatMap((walk) => readWalk(walk, resolved)!.steps);

@@ -298,7 +298,7 @@ async function search(input: AttemptInput, run: RunCluster, options: RunTestsOpt
   const remarks = verdict.status === "valid" ? [...untested, ...verdict.untested] : [];
   const uncounted: readonly Remark[] =
     verdict.status === "valid" && needsRelay(resolved) ? [UNCOUNTED_MESSAGES] : [];
-  const more = [...remarks, ...uncounted].map(({ what, why }) => ({ what: [what], why }));
+  const more = [...remarks, ...uncounted].map((one) => ({ ...one, what: [one.what] }));
   const outline = { ...joined.outline, untested: [...joined.outline.untested, ...more] };
   return { ...joined, status: verdict.status, because, outline };
 }

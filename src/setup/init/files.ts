@@ -27,6 +27,14 @@ const ABOUT_POWER = `  # If it syncs each write before it acknowledges it, this 
   # survives: [power-failure]
 `;
 
+const ABOUT_SNAPSHOTS = `  # If it takes snapshots or compacts a log, lower its threshold in its start command to at most 100 writes, and state that here:
+  # writesUntilSnapshot: 50
+`;
+
+/** The same advice for the terminal. Many bugs lie in snapshots, and default settings never reach one. */
+export const SNAPSHOT_STEP =
+  "if the store takes snapshots, lower its threshold to at most 100 writes, and state that as writesUntilSnapshot";
+
 const ABOUT_TRIALS = `# To leave a mix out of \`kvtest ci\`, add to run: trials: [all, not bulk]. \`npx kvtest ci --list\` names them.
 `;
 
@@ -151,10 +159,14 @@ export function formatOwnSuite(
     ];
   });
 
+  const offers = [
+    learned.survives === undefined ? ABOUT_POWER : "",
+    learned.writesUntilSnapshot === undefined ? ABOUT_SNAPSHOTS : "",
+  ];
   return `# \`npx kvtest run\` tests this database, and \`npx kvtest ci\` searches it for bugs. After a change: \`npx kvtest doctor\`.
 # All fields: reference/fields.md of the guide, which \`npx kvtest --help\` locates.
 database:
-${lines.map((line) => `  ${line}\n`).join("")}${learned.survives === undefined ? ABOUT_POWER : ""}
+${lines.map((line) => `  ${line}\n`).join("")}${offers.join("")}
 # Options of \`kvtest run\`, for all commands. rate: operations per second. timeout: how long a client waits for a reply.
 run: ${formatFlow(run)}
 ${ABOUT_TRIALS}`;
