@@ -326,11 +326,7 @@ const REFUSES_WITH_200 = {
 };
 
 oneIn(3).each<[unknown, unknown, RegExp]>([
-  [
-    { code: "done" },
-    { code: "moved", to: "n1" },
-    /use ok: \[ \{ \/code: done \} \]\n.*redirect: \/to/,
-  ],
+  [{ code: "done" }, { code: "moved", to: "n1" }, /use ok: \[ \{ \/code: done \} \]/],
   [{ index: 7 }, { leader: "n1" }, /to fix it: use ok: \[ \{ \/leader: null \} \]/],
   [{ result: 1 }, { result: 0 }, /to fix it: if that is a refusal, list in ok what only/],
   ["stored", "ask n1", /to fix it: use ok: \[ \{ reply: stored \} \]/],

@@ -10,7 +10,7 @@ import { VirtualTime } from "../nemesis/virtual-time.js";
  * Only n2 stores writes. Both nodes answer them with status 200, and reads from the same data. If
  * n1 joins late, it fails until then, and stores writes afterwards.
  */
-function learn(replies: { readonly n1: object; readonly n2: object }, { n1JoinsAtMs = 0 } = {}) {
+function learn(replies: Record<"n1" | "n2", object | string>, { n1JoinsAtMs = 0 } = {}) {
   const time = new VirtualTime();
   const data = new Map<string, string>();
   const nodes = (["n1", "n2"] as const).map((name) =>
@@ -71,4 +71,14 @@ test("init does not ask about a node whose writes fail only while it joins", asy
   const { open, facts } = await learn({ n1: {}, n2: {} }, { n1JoinsAtMs: 1500 });
   expect(open).toBeNull();
   expect(facts.join("\n")).not.toContain("FINDING");
+});
+
+test.each([
+  ["ERR 17: not the leader, try n2:80", '"ERR {number}: not the leader, try {leader}"'],
+  [{ error: "not the leader", leader: "n2" }, "/leader"],
+  [{ error: "not the leader", node: "n1" }, undefined],
+])("for the refusal %j, init proposes the redirect %s", async (n1, redirect) => {
+  const { learned, facts } = await learn({ n1, n2: "done" });
+  expect(/add redirect: (.*) to each request/.exec(facts.join("\n"))?.[1]).toBe(redirect);
+  expect(learned.http?.write.redirect).toBeUndefined();
 });

@@ -347,13 +347,20 @@ export function describeDifference(
   return null;
 }
 
-/** The pointer to a member that has the name or the address of a node, or null. */
-export function findAddress({ reply, key }: KeyedReply, isNode: (url: URL) => boolean) {
-  const match = listMembers(reply.json ?? null, key).find(([pointer, member]) => {
-    const url = pointer !== "" && typeof member === "string" ? toUrl(member) : "";
-    return URL.canParse(url) && isNode(new URL(url));
-  });
-  return match?.[0] ?? null;
+/**
+ * Describes where a reply has the name or the address of the leader, as the field `redirect` does.
+ * Returns null if it has none.
+ */
+export function describeRedirect({ reply, key }: KeyedReply, isLeader: (url: URL) => boolean) {
+  const namesLeader = (text: Json): boolean =>
+    typeof text === "string" && URL.canParse(toUrl(text)) && isLeader(new URL(toUrl(text)));
+  if (isObject(reply.json)) {
+    return listMembers(reply.json, key).find(([, member]) => namesLeader(member))?.[0] ?? null;
+  }
+
+  const words = textOf(reply).replaceAll(key, "{key}").split(" ");
+  const at = words.findIndex(namesLeader);
+  return at < 0 ? null : hideNumbers(words.with(at, "{leader}").join(" "));
 }
 
 /** The members that call a reply a success, such as { "/status": "ok" }, or null if it has none. */

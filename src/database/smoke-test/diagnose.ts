@@ -12,7 +12,6 @@
 import { isArray, isObject, type Json, sameJson } from "../../../checker/base/json.js";
 import { previewValue } from "../../core/encoding.js";
 import { DefiniteError } from "../definition.js";
-import { findEndpoint } from "../reachable-cluster.js";
 import { extractValue, isOk, isSuccess, matches, NOT_FOUND } from "../templates/template.js";
 import { isMismatch, lacksValue } from "../templates/template-client.js";
 import {
@@ -39,7 +38,6 @@ import {
   describeDifference,
   describeReply,
   describeSuccess,
-  findAddress,
   isEncodedValue,
   saysAbsent,
 } from "./corrections.js";
@@ -541,16 +539,7 @@ function checkHiddenRefusals({ worked, idle }: IdleRequests, survey: Survey): Fi
     return { ...mistake, advice: `if that is a refusal, ${ifRefused}; ${ifAcknowledged}` };
   }
 
-  const pointer = findAddress(withKey(refused), (url) =>
-    worked.some(
-      (attempt) => findEndpoint(survey.cluster, survey.definition, url)?.name === attempt.node,
-    ),
-  );
-  const redirect =
-    pointer === null
-      ? ""
-      : `. If a reply that names the leader never has an effect, also add redirect: ${pointer}`;
-  return { ...mistake, correction: ok, advice: ifAcknowledged + redirect };
+  return { ...mistake, correction: ok, advice: ifAcknowledged };
 }
 
 /**

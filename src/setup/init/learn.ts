@@ -6,9 +6,11 @@
 import { isObject, type Json, sameJson } from "../../../checker/base/json.js";
 import { UsageError } from "../../core/usage-error.js";
 import type { DatabaseDefinition } from "../../database/definition.js";
-import { describeSuccess } from "../../database/smoke-test/corrections.js";
+import { findEndpoint } from "../../database/reachable-cluster.js";
+import { hasSucceeded } from "../../database/smoke-test/attempt.js";
+import { describeRedirect, describeSuccess } from "../../database/smoke-test/corrections.js";
 import { listWarnings } from "../../database/smoke-test/diagnose.js";
-import { DefinitionError, type Mistake } from "../../database/smoke-test/mistake.js";
+import { DefinitionError, formatSetting, type Mistake } from "../../database/smoke-test/mistake.js";
 import type { Survey } from "../../database/smoke-test/survey.js";
 import type { TemplateFields } from "../../database/templates/protocols.js";
 import type { TriedCluster } from "../doctor/try-database.js";
@@ -107,11 +109,39 @@ export async function learnReplies(
     learned = { ...learned, ...nodes };
     if (!sameJson(nodes.clientNodes ?? null, current.clientNodes ?? null)) continue;
 
-    const facts = [...describeAnswers(answers, { ...definition, ...nodes }), ...reasons];
+    const facts = [
+      ...describeAnswers(answers, { ...definition, ...nodes }),
+      ...reasons,
+      ...proposeRedirect(survey),
+    ];
     const role = findOpenRole(answers, nodes, first);
     const open = role && { ...role, hint: survey.cluster.explainFiles?.(lines.join("\n")) };
     return { learned: await addAcknowledgement(learned, survey, smokeTest), survey, facts, open };
   }
+}
+
+/**
+ * Proposes a `redirect` if a node has refused a write and named one that accepted its own. It is not
+ * added, because only the user knows whether such a write can still take effect.
+ */
+function proposeRedirect(survey: Survey): readonly string[] {
+  const { cluster, definition, templates, writers, results } = survey;
+  const isWriter = (url: URL): boolean =>
+    writers.some((node) => node === findEndpoint(cluster, definition, url)?.name);
+
+  for (const write of results.firstWrites?.writes ?? []) {
+    const { node, reply, of, lines } = write;
+    if (templates === null || reply === null || hasSucceeded(write)) continue;
+    const redirect = describeRedirect({ reply, key: of.key }, isWriter);
+    if (redirect === null) continue;
+
+    return [
+      `${node} answered a write with the name or address of a node that accepts writes:`,
+      ...lines.map((line) => `  ${line}`),
+      `  if such a request never has an effect, add redirect: ${formatSetting(redirect)} to each request of ${templates.name}, so that clients follow it`,
+    ];
+  }
+  return [];
 }
 
 /**
