@@ -261,7 +261,7 @@ export type NodeRole = (typeof NODE_ROLES)[number];
 export const commonToNodes = {
   /**
    * Runs after every start of a replica. After the first start it runs when all nodes are ready,
-   * and after a restart when that node is ready.
+   * and after a restart when that node is ready. {isRestart} is false at first, and then true.
    */
   afterStart: afterStart.exactOptional(),
   /** How kvtest starts a node. Not needed with `attach` or `compose`. */

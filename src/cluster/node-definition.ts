@@ -156,6 +156,7 @@ export function fillLaunchTemplate(
   const values: Values = {
     ...describe(node),
     data: node.dataDir,
+    isRestart: String(node.isRestart === true),
     peers: peers.join(separator),
     nodes: nodes.join(separator),
     ...Object.fromEntries(

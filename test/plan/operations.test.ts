@@ -145,7 +145,7 @@ test("mistakes in actions and versions are refused", async () => {
   expect(await Promise.all(messages)).toMatchInlineSnapshot(`
     [
       "invalid suite <dir>/kvtest.config.yaml:
-      line 1: database.actions.compact: unknown placeholder {hots} (expected {name} {index} {number} {host} {port} {data} {peers} {nodes} {n1.host}, a name in "settings", or \\{ for a brace)",
+      line 1: database.actions.compact: unknown placeholder {hots} (expected {name} {index} {number} {host} {port} {data} {isRestart} {peers} {nodes} {n1.host}, a name in "settings", or \\{ for a brace)",
       "invalid suite <dir>/kvtest.config.yaml:
       line 1: database.actions.compact.to: unknown node "n9" (expected one of n1, n2, n3)",
       "invalid suite <dir>/kvtest.config.yaml:
@@ -153,20 +153,23 @@ test("mistakes in actions and versions are refused", async () => {
       "invalid suite <dir>/kvtest.config.yaml:
       line 1: database.actions.replace: expected a line of shell, { command, args }, a request such as { path: /compact }, a function, or { do, undo, wipe } with two of these",
       "invalid suite <dir>/kvtest.config.yaml:
-      line 1: database.previous.start: unknown placeholder {prot} (expected {name} {index} {number} {host} {port} {data} {peers} {nodes} {n1.host}, a name in "settings", or \\{ for a brace)",
+      line 1: database.previous.start: unknown placeholder {prot} (expected {name} {index} {number} {host} {port} {data} {isRestart} {peers} {nodes} {n1.host}, a name in "settings", or \\{ for a brace)",
       "invalid suite <dir>/kvtest.config.yaml:
       line 1: database.previous: expected start or image",
       "invalid suite <dir>/kvtest.config.yaml:
       line 1: database.repair: expected a time with a unit, such as 30s, or { until: ACTION }",
       "invalid suite <dir>/kvtest.config.yaml:
-      line 1: database.repair.until: unknown placeholder {hots} (expected {name} {index} {number} {host} {port} {data} {peers} {nodes} {n1.host}, a name in "settings", or \\{ for a brace)",
+      line 1: database.repair.until: unknown placeholder {hots} (expected {name} {index} {number} {host} {port} {data} {isRestart} {peers} {nodes} {n1.host}, a name in "settings", or \\{ for a brace)",
     ]
   `);
 });
 
 test("a further test that does not fit the options of the gate is listed as not tested", async () => {
   const client = { command: "node", operations: ["read", "write", "watch"] };
-  const { subjects, untested } = await load({ client }, { set: { "workload.cas": "off" } });
+  const { subjects, untested } = await load(
+    { client, writesUntilSnapshot: 50 },
+    { set: { "workload.cas": "off" } },
+  );
 
   expect(subjects.filter(({ prefix }) => prefix !== "")).toEqual([]);
   expect(untested).toEqual([{ what: "watch", why: expect.stringContaining("workload.cas=off") }]);

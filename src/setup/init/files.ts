@@ -52,7 +52,8 @@ const COMMENTS: { readonly [field in keyof DatabaseDefinition]?: string } = {
   writable: "Each node gets a private copy of these folders.",
   shared:
     "All nodes get the same copy of these folders. No partition cuts what they exchange there.",
-  afterStart: "Follows every start of a node, and is repeated until it succeeds.",
+  afterStart:
+    "Follows every start of a node, and is repeated until it succeeds. {isRestart} is true or false.",
   client:
     "If the program can also delete, or compare and set, add delete or cas to its operations.",
   tls: "ca: accepts every certificate of this authority. insecure: accepts any. cert and key: those of the client.",

@@ -100,7 +100,7 @@ run: { nodes: 1 }
 `;
   expect(await problemsOf("kvtest.config.yaml", text)).toMatchInlineSnapshot(`
     [
-      "line 5: database.actions.compact: unknown placeholder {hots} (expected {name} {index} {number} {host} {port} {data} {peers} {nodes} {n1.host}, a name in "settings", or \\{ for a brace)",
+      "line 5: database.actions.compact: unknown placeholder {hots} (expected {name} {index} {number} {host} {port} {data} {isRestart} {peers} {nodes} {n1.host}, a name in "settings", or \\{ for a brace)",
     ]
   `);
 });
