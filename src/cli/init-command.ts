@@ -15,6 +15,7 @@ import { withOptions } from "../config/options.js";
 import { SUITE_FILES } from "../config/read-file.js";
 import { requireResolved, resolveTest } from "../config/resolve-test.js";
 import { quoteArgument } from "../core/quote-argument.js";
+import { HIDDEN, hideInMessage } from "../core/secrets.js";
 import { findComposeFile, listNestedComposeFiles } from "../database/compose/compose.js";
 import type { DatabaseDefinition } from "../database/definition.js";
 import { DATABASES } from "../database/known/catalogue.js";
@@ -332,7 +333,17 @@ async function describeOwnStore(dir: string, givenFlags: InitFlags) {
         draft.compose === undefined
           ? "\nA configuration file for each node goes into start.files."
           : "";
-      error.message += `\n\nNo file was written. ${advice}${files}\n\n${formatOwnSuite({ ...draft, ...tried }, { nodes: countNodes(), slowestMs: 0 }).replaceAll(/^ *#.*\n| # .*/gm, "")}`;
+      const commented = formatOwnSuite(
+        { ...draft, ...tried },
+        { nodes: countNodes(), slowestMs: 0 },
+      );
+      const suite = commented.replaceAll(/^ *#.*\n| # .*/gm, "");
+      // The message may end up in a shared log, so its secrets are hidden when it is printed.
+      const secrets =
+        hideInMessage(suite) === suite
+          ? ""
+          : `\nSecrets are hidden here. In the file, write them in place of each ${HIDDEN}.`;
+      error.message += `\n\nNo file was written. ${advice}${files}${secrets}\n\n${suite}`;
     }
     throw error;
   });
