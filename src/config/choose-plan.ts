@@ -204,10 +204,10 @@ export function findUnsupportedKinds(input: PlanInput): string[] {
 
 /** The reasons why the database does not support these faults, without duplicates. */
 export function findUnsupportedFaults(
-  { test: { simulated }, database }: PlanInput,
+  { test: { simulated, nodes }, database }: PlanInput,
   faults: readonly Pick<TimedFault, "fault" | "after">[],
 ): string[] {
-  const { faults: supported, fixedLeader } = database.support;
+  const { faults: supported, fixedLeader, findsLeaderByWrites } = database.support;
   const cluster = simulated === true ? "a simulated cluster" : "this cluster";
   const kinds = [...supported.kinds, ...(supported.actions ?? [])].join(", ") || "no faults";
   const instead = `${cluster} supports ${kinds}`;
@@ -216,7 +216,9 @@ export function findUnsupportedFaults(
     if (timed.after === "election" && fixedLeader !== undefined) {
       return `after election: there are no elections, because ${fixedLeader} always leads`;
     }
-    const why = explainUnsupported(supported, timed);
+    // Writes can find the leader when a fault begins, but cannot watch for an election.
+    const mayFind = findsLeaderByWrites === true && nodes.length > 1 && timed.after !== "election";
+    const why = explainUnsupported(mayFind ? { ...supported, hasLeader: true } : supported, timed);
     return why === null ? [] : `${timed.fault.f}: ${why}; ${instead}`;
   });
   return [...new Set(reasons)];

@@ -159,7 +159,7 @@ export interface DatabaseSupport {
   readonly hasEdgeCases?: boolean;
   /** The node that all requests of clients go to at first. Absent: clients use any node. */
   readonly hub?: string;
-  /** Whether asking for the leader writes a key, so that a run must not do it all the time. */
+  /** Whether kvtest looks for the leader by writing keys, which a run must not do all the time. */
   readonly findsLeaderByWrites?: boolean;
   /**
    * Which nodes the clients use.

@@ -259,8 +259,7 @@ export function describeDefinitionSupport(
 ): DatabaseSupport {
   const { attach, leader, membership, previous, clientNodes = nodes } = definition;
   const { writeNodes = clientNodes } = definition;
-  const findsLeaderByWrites = leader === undefined && isLeaderFoundByWrites(definition);
-  const hasLeader = leader !== undefined || findsLeaderByWrites;
+  const hasLeader = leader !== undefined || isLeaderFoundByWrites(definition);
   const more: FaultKind[] = [];
   if (membership !== undefined && nodes.length > 1) more.push("remove", "add");
   if (previous !== undefined) more.push("upgrade");
@@ -301,7 +300,7 @@ export function describeDefinitionSupport(
     },
     // A running cluster may have other users, so it gets only the actions that a test names.
     offered: attach ? [] : [...names, ...more.filter((kind) => kind === "remove")],
-    findsLeaderByWrites,
+    findsLeaderByWrites: leader === undefined,
     hasFailover: typeof leader !== "string" && (writeNodes === "leader" || writeNodes.length > 1),
     clientNodes: addressedNodes,
   };

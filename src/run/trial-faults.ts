@@ -5,6 +5,7 @@ import { type Fault, listClients, type TimedFault } from "../../nemesis/fault.js
 import { createFaultRunner, type ScheduleEvent } from "../../nemesis/run-schedule.js";
 import { numberOfClient } from "../../nemesis/system.js";
 import { noteChange } from "./changed-nodes.js";
+import { findLeader } from "./find-leader.js";
 import { isHealthy } from "./recovery.js";
 import type { Run } from "./run-context.js";
 
@@ -35,7 +36,8 @@ export class TrialFaults {
   constructor(run: Run, comesAgain: (action: string) => boolean) {
     this.#run = run;
     this.#runner = createFaultRunner({
-      system: run.system,
+      // If the database does not report its leader, a fault finds it in the same way as a trial.
+      system: { leader: () => findLeader(run), ...run.system },
       injector: {
         journal: run.journal,
         time: run.time,
