@@ -5,6 +5,17 @@ import type { CheckResult } from "../verdict.js";
 import { blameMachine } from "./machine.js";
 import type { RunRecord } from "./run-record.js";
 
+const FAILURES = [
+  /\bpanic(?:ked)?\b|^fatal error: |segmentation fault|core dumped/i,
+  /\bassert(?:ion)?\b.*\bfail(?:ed|ure)\b|\bfailed ?assert|\bAssertionError\b/i,
+  // PostgreSQL also warns that something "might be corrupted" when nothing is.
+  /\bcorruption\b|(?<!might be )\bcorrupted\b/i,
+];
+
+/** Whether a node reports its own failure in this line, such as a panic. */
+export const reportsFailure = (line: string): boolean =>
+  FAILURES.some((pattern) => pattern.test(line));
+
 /**
  * `invalid` if a line matches a pattern that the definition forbids. Other lines are only reported,
  * because a correct database may recover from a panic. Returns null if no node logged a failure.

@@ -2,6 +2,7 @@
 
 import { closeSync, lstatSync, readdirSync, readSync } from "node:fs";
 import { join } from "node:path";
+import { reportsFailure } from "../../checker/run/logs.js";
 import { hideSecrets } from "../core/secrets.js";
 import type { RunConfig } from "../core/test-spec.js";
 import type { NodeLog } from "../report/report-input.js";
@@ -12,17 +13,6 @@ import { openRegularFile } from "./run-directory.js";
 const END_BYTES = 8192;
 /** No more than this is read of a log at once. */
 const SEARCHED_BYTES = 64 * 2 ** 20;
-
-const FAILURES = [
-  /\bpanic(?:ked)?\b|^fatal error: |segmentation fault|core dumped/i,
-  /\bassert(?:ion)?\b.*\bfail(?:ed|ure)\b|\bfailed ?assert|\bAssertionError\b/i,
-  // PostgreSQL also warns that something "might be corrupted" when nothing is.
-  /\bcorruption\b|(?<!might be )\bcorrupted\b/i,
-];
-
-/** Whether a node reports its own failure in this line, such as a panic. */
-export const reportsFailure = (line: string): boolean =>
-  FAILURES.some((pattern) => pattern.test(line));
 
 /** Returns a function that finds the first failure that a node has logged since this call. */
 export function followFailures(dir: string): (node: string) => string | undefined {

@@ -15,6 +15,7 @@ import {
   type Operation,
 } from "../../checker/history/operation.js";
 import { listLeaderships } from "../../checker/run/leaders.js";
+import { reportsFailure } from "../../checker/run/logs.js";
 import { readRunRecord } from "../../checker/run/run-record.js";
 import { OWN_PREFIX } from "../core/client.js";
 import { findPrefix } from "../core/encoding.js";
@@ -24,7 +25,6 @@ import { matchNames } from "../diagnosis/format.js";
 import type { Trace, TraceLine } from "../diagnosis/trace.js";
 import type { Violation } from "../diagnosis/violations.js";
 import type { LogLine, RecordedActivity, TimedExchange } from "./activity.js";
-import { reportsFailure } from "./node-logs.js";
 
 /** A trace shows the requests of this many operations at most. */
 const OPERATIONS_MAX = 8;

@@ -1,9 +1,10 @@
 /** Records the lines in which nodes report their own failure, such as a panic. */
 
 import { stripVTControlCharacters } from "node:util";
+import { reportsFailure } from "../../checker/run/logs.js";
 import type { LoggedFailure } from "../../checker/run/run-record.js";
 import { hideSecrets } from "../core/secrets.js";
-import { listLogs, readLogFrom, reportsFailure } from "../directory/node-logs.js";
+import { listLogs, readLogFrom } from "../directory/node-logs.js";
 
 /** For each node, at most this many forbidden lines are recorded, and as many other failures. */
 const LINES_MAX = 20;
