@@ -8,8 +8,8 @@ import type { RunRecord } from "./run-record.js";
 const FAILURES = [
   /\bpanic(?:ked)?\b|^fatal error: |segmentation fault|core dumped/i,
   /\bassert(?:ion)?\b.*\bfail(?:ed|ure)\b|\bfailed ?assert|\bAssertionError\b/i,
-  // PostgreSQL also warns that something "might be corrupted" when nothing is.
-  /\bcorruption\b|(?<!might be )\bcorrupted\b/i,
+  // A healthy node may count "0 corrupted", and PostgreSQL warns that something "might be corrupted".
+  /(?<!might be |\b(?:0|no) )\bcorrupt(?:ion|ed)\b(?!"? ?[=:] ?(?:0|false)\b)/i,
 ];
 
 /** Whether a node reports its own failure in this line, such as a panic. */
