@@ -6,7 +6,7 @@ import { blameMachine } from "./machine.js";
 import type { RunRecord } from "./run-record.js";
 
 const FAILURES = [
-  /\bpanic(?:ked)?\b|^fatal error: |segmentation fault|core dumped/i,
+  /\bpanic(?:ked)?\b|^fatal error: |segmentation fault|core dumped|crashed by signal/i,
   /\bassert(?:ion)?\b.*\bfail(?:ed|ure)\b|\bfailed ?assert|\bAssertionError\b/i,
   // A healthy node may count "0 corrupted", and PostgreSQL warns that something "might be corrupted".
   /(?<!might be |\b(?:0|no) )\bcorrupt(?:ion|ed)\b(?!"? ?[=:] ?(?:0|false)\b)/i,
@@ -15,6 +15,18 @@ const FAILURES = [
 /** Whether a node reports its own failure in this line, such as a panic. */
 export const reportsFailure = (line: string): boolean =>
   FAILURES.some((pattern) => pattern.test(line));
+
+/**
+ * Shortens the log of a node that has exited to its last `count` lines. A crash report may go on for
+ * pages after its cause, so an earlier line that reports a failure comes first, with what follows it.
+ */
+export function excerptLog(lines: readonly string[], count: number): readonly string[] {
+  const cause = lines.findIndex(reportsFailure);
+  if (cause === -1 || cause >= lines.length - count) return lines.slice(-count);
+
+  const first = lines.slice(cause, cause + Math.floor(count / 2));
+  return [...first, "…", ...lines.slice(lines.length - (count - first.length - 1))];
+}
 
 /**
  * `invalid` if a line matches a pattern that the definition forbids. Other lines are only reported,

@@ -4,6 +4,7 @@ import { formatCount } from "../base/text.js";
 import type { History } from "../history/operation.js";
 import type { CheckResult } from "../verdict.js";
 import { faultIntervals } from "./fault-times.js";
+import { excerptLog } from "./logs.js";
 import { blameMachine } from "./machine.js";
 import type { RunRecord } from "./run-record.js";
 
@@ -58,7 +59,7 @@ export function checkSurvival(history: History, record: RunRecord): CheckResult<
   const lastLines =
     first.log.length === 0
       ? "Its log is empty."
-      : `Its log ends with: ${first.log.slice(-3).join(" | ")}`;
+      : `Its log ends with: ${excerptLog(first.log, 3).join(" | ")}`;
   return {
     ...verdict,
     status: "invalid",

@@ -6,6 +6,7 @@
 import { closeSync, existsSync, fstatSync, openSync, readSync, statSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { errorMessage } from "../../checker/base/text.js";
+import { excerptLog } from "../../checker/run/logs.js";
 import type { NodeExit } from "../../checker/run/run-record.js";
 import type { ProcessState, ProcessTarget } from "../../nemesis/host/process-group.js";
 import type { Address } from "../core/endpoint.js";
@@ -58,10 +59,10 @@ const ERROR_LINE = /error|fatal|panic|denied|cannot|not found|no such file|usage
 const ERROR_LENGTH_MAX = 200;
 const LINES_MAX = 50;
 
-/** How much of the end of a log is read. */
-const LOG_BYTES = 16_384;
+/** How much of the end of a log is read. The stacks of all threads may follow the cause of a crash. */
+const LOG_BYTES = 256 * 1024;
 /** Lines of the log in the record of an exit. */
-const EXIT_LINES = 20;
+const EXIT_LINES = 40;
 /** Like a supervisor, kvtest does not restart a crashing program in a tight loop. */
 const RESTART_DELAY_MS = 500;
 /** A node with `restart` gets this many attempts to become ready for the first time. */
@@ -100,6 +101,10 @@ export function dropUsage(lines: readonly string[]): readonly string[] {
   );
   return kept.length === 0 ? lines : kept;
 }
+
+/** Selects the lines of a log for the record of an exit. */
+export const excerptExit = (lines: readonly string[]): readonly string[] =>
+  excerptLog(dropUsage(lines), EXIT_LINES);
 
 export const describeStatus = ({ code, signal }: ExitStatus): string => {
   if (signal !== null) return `signal ${signal}`;
@@ -302,7 +307,7 @@ export class ClusterNode {
   }
 
   #report(state: NodeExit["state"], status: string, allowed: string | null): void {
-    const log = readLogEnd(this.#options.logFile, this.#logFrom, dropUsage).slice(-EXIT_LINES);
+    const log = readLogEnd(this.#options.logFile, this.#logFrom, excerptExit);
     this.onUnexpectedExit?.({ node: this.name, state, status, log, allowed });
   }
 

@@ -8,6 +8,7 @@ import { listOrderLines } from "../../checker/counterexample/steps.js";
 import type { ShownEdge, ShownTransaction } from "../../checker/isolation/details.js";
 import { describeVerdict, isEvidence, type RunVerdict } from "../../checker/judge.js";
 import { isPredicateStep } from "../../checker/model/signatures.js";
+import { excerptLog } from "../../checker/run/logs.js";
 import { joinSentences, sentenceText } from "../../checker/sentence.js";
 import { capitalize, escapeInvisible, formatOperation, truncate } from "./format.js";
 import type { StoryStep } from "./story.js";
@@ -54,7 +55,8 @@ export function addFindings(
   if (violations.length === 0) return verdict;
 
   const texts = violations.map(({ violation, picture }) => {
-    const log = picture.kind === "log" ? shortenStacks(picture.lines).slice(-LOG_LINES_MAX) : [];
+    const log =
+      picture.kind === "log" ? excerptLog(shortenStacks(picture.lines), LOG_LINES_MAX) : [];
     const quoted = log.length === 0 ? "" : `It ends with: ${log.join(" | ")}.`;
     return [
       `${capitalize(violation.title)}.`,
@@ -192,9 +194,9 @@ export function drawPicture(picture: Picture, columns: number): readonly string[
   if (picture.kind === "replicas") return [];
 
   if (picture.kind === "log") {
-    return shortenStacks(picture.lines)
-      .slice(-PICTURE_LINES_MAX)
-      .map((line) => truncate(`  ${escapeInvisible(line)}`, columns));
+    return excerptLog(shortenStacks(picture.lines), PICTURE_LINES_MAX).map((line) =>
+      truncate(`  ${escapeInvisible(line)}`, columns),
+    );
   }
 
   if (picture.kind === "transactions") {

@@ -16,7 +16,7 @@ import { openExternalHardware } from "../cluster/external-hardware.js";
 import { describeProcessSupport } from "../cluster/fault-support.js";
 import type { NodeSpec } from "../cluster/launch.js";
 import { type ExitStatus, openLocalHost } from "../cluster/local-host.js";
-import { describeStatus, dropUsage, readLogEnd } from "../cluster/node.js";
+import { describeStatus, excerptExit, readLogEnd } from "../cluster/node.js";
 import type { NodeFiles } from "../cluster/node-files.js";
 import type { NodeProgram } from "../cluster/node-program.js";
 import type { Log } from "../core/log.js";
@@ -91,9 +91,6 @@ const SILENCE_POLL_MS = 200;
  */
 const MESSAGES_MAX = 100;
 const FLOOD_CHECK_MS = 1000;
-
-/** The lines of a node's log that are recorded with its exit. */
-const EXIT_LOG_LINES = 20;
 
 const HARDWARE = { clock: "libfaketime" } as const;
 
@@ -270,7 +267,7 @@ export class MaelstromCluster implements TestCluster {
       node,
       state,
       status,
-      log: readLogEnd(this.#logFile(node), 0, dropUsage).slice(-EXIT_LOG_LINES),
+      log: readLogEnd(this.#logFile(node), 0, excerptExit),
       allowed: null,
     });
   }

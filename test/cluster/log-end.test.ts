@@ -1,7 +1,8 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { dropUsage, readLogEnd } from "../../src/cluster/node.js";
+import { excerptLog } from "../../checker/run/logs.js";
+import { excerptExit, readLogEnd } from "../../src/cluster/node.js";
 import { freshDir } from "../cli/kvtest.js";
 
 const FLAGS = Array.from(
@@ -12,7 +13,7 @@ const FLAGS = Array.from(
 function quote(lines: readonly string[]): readonly string[] {
   const file = join(freshDir(), "n1.log");
   writeFileSync(file, lines.join("\n"));
-  return readLogEnd(file, 0, dropUsage);
+  return readLogEnd(file, 0, excerptExit);
 }
 
 test.each([
@@ -34,3 +35,10 @@ test.each([[["usage: store PORT"]], [["started", "usage: 93 % of the disk", "giv
     expect(quote(lines)).toEqual(lines);
   },
 );
+
+test("a crash quotes its failed assertion, however long the report after it is", () => {
+  const cause = "Assertion failed: entry.applied == 0 (apply.c:41)";
+  const registers = Array.from({ length: 2000 }, (_, i) => `register r${i}: 0x0000000000000000`);
+  const recorded = quote(["started", cause, ...registers, "end of the report"]);
+  expect(excerptLog(recorded, 3)).toEqual([cause, "…", "end of the report"]);
+});

@@ -3,6 +3,7 @@
  * smoke test sends a few requests (probes) to find mistakes in the definition of the database.
  */
 
+import { excerptLog } from "../../../checker/run/logs.js";
 import type { StartContext } from "../../core/database.js";
 import { followFailures } from "../../directory/node-logs.js";
 import type { ChosenDatabase } from "../configure.js";
@@ -41,7 +42,7 @@ export async function inspectCluster(
 
   const evidence = [...(mistake.evidence ?? [])];
   if (exit !== undefined) {
-    const output = exit.log.slice(-EXIT_LINES).map((line) => `  ${line}`);
+    const output = excerptLog(exit.log, EXIT_LINES).map((line) => `  ${line}`);
     evidence.push(`${exit.node} exited (${exit.status}):`, ...output);
   }
   const hint =

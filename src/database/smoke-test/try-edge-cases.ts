@@ -15,6 +15,7 @@ import {
   type EdgeCaseName,
   isUnusualInteger,
 } from "../../../checker/edge-cases.js";
+import { excerptLog } from "../../../checker/run/logs.js";
 import { sleep } from "../../../nemesis/timeout.js";
 import { formatText, previewValue } from "../../core/encoding.js";
 import { shorten } from "../../core/exchange-text.js";
@@ -195,7 +196,7 @@ async function findHarm(
   if (options.isOneByOne) await sleep(EXIT_MS, cluster.time);
   const exit = exits.find(({ allowed }) => allowed === null);
   if (exit !== undefined) {
-    const lastLines = exit.log.slice(-3).join(" | ");
+    const lastLines = excerptLog(exit.log, 3).join(" | ");
     const ending = exit.log.length === 0 ? "" : `; its log ends with: ${lastLines}`;
     return `${exit.node} exited (${exit.status})${ending}`;
   }
