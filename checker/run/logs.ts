@@ -5,9 +5,15 @@ import type { CheckResult } from "../verdict.js";
 import { blameMachine } from "./machine.js";
 import type { RunRecord } from "./run-record.js";
 
-const FAILURES = [
-  /\bpanic(?:ked)?\b|^fatal error: |segmentation fault|core dumped|crashed by signal/i,
+/** No option or request should cause these, whereas many programs panic at a wrong option. */
+const DEFECTS = [
   /\bassert(?:ion)?\b.*\bfail(?:ed|ure)\b|\bfailed ?assert|\bAssertionError\b/i,
+  /segmentation fault|crashed by signal|panic: runtime error/i,
+];
+
+const FAILURES = [
+  ...DEFECTS,
+  /\bpanic(?:ked)?\b|^fatal error: |core dumped/i,
   // A healthy node may count "0 corrupted", and PostgreSQL warns that something "might be corrupted".
   /(?<!might be |\b(?:0|no) )\bcorrupt(?:ion|ed)\b(?!"? ?[=:] ?(?:0|false)\b)/i,
 ];
@@ -15,6 +21,10 @@ const FAILURES = [
 /** Whether a node reports its own failure in this line, such as a panic. */
 export const reportsFailure = (line: string): boolean =>
   FAILURES.some((pattern) => pattern.test(line));
+
+/** Whether the failure in this line is a defect of the program, such as a failed assertion. */
+export const reportsDefect = (line: string): boolean =>
+  DEFECTS.some((pattern) => pattern.test(line));
 
 /**
  * Shortens the log of a node that has exited to its last `count` lines. A crash report may go on for

@@ -352,7 +352,10 @@ export async function connectClients(
   }
   const harm = tried?.harm ?? null;
   if (harm !== null) {
-    context.observer.warning(`unusual keys and values (\`edgeCases: []\` sends none): ${harm.why}`);
+    // A crash may have any cause, until it has followed one edge case alone.
+    const isUnexplained = harm.edgeCase === null && survey?.crash !== undefined;
+    const cause = isUnexplained ? "" : "unusual keys and values (`edgeCases: []` sends none): ";
+    context.observer.warning(cause + harm.why);
   }
 
   // Zero is an edge case too. With any other one listed, and for no key, it is replaced.

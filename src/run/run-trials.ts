@@ -59,8 +59,9 @@ export async function runTrials(input: RunInput, measure = measureBaseline): Pro
   try {
     await connectClients(connected);
     const failover = input.failover ?? findStatedFailover(input.database);
+    const measuring = { ...connected, signal: AbortSignal.any([signal, exits.crashed.signal]) };
     const run = beginRun(connected, {
-      ...(await measure(connected)),
+      ...(await measure(measuring)),
       ...(failover && { failover }),
     });
 

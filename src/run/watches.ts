@@ -14,13 +14,19 @@ import type { ConnectedRun, Run } from "./run-context.js";
 /** Collects the exits of nodes from the beginning, and records them once the history has begun. */
 export class ExitWatch {
   readonly stop: () => void;
-  readonly #early: NodeExit[];
+  /** Aborted when a node has crashed before the history. Nothing needs to be measured then. */
+  readonly crashed = new AbortController();
+  readonly #early: NodeExit[] = [];
   #run: Run | null = null;
 
   constructor({ cluster, exits = [] }: ConnectedRun) {
-    this.#early = [...exits];
+    const noteEarly = (exit: NodeExit): void => {
+      this.#early.push(exit);
+      if (exit.allowed === null && exit.state === "running") this.crashed.abort();
+    };
+    exits.forEach(noteEarly);
     const stop = cluster.watchExits?.((exit) =>
-      this.#run === null ? this.#early.push(exit) : recordExit(this.#run, exit),
+      this.#run === null ? noteEarly(exit) : recordExit(this.#run, exit),
     );
     this.stop = () => stop?.();
   }

@@ -24,22 +24,23 @@ export interface SmokeTestResult {
 const EXIT_LINES = 8;
 
 /**
- * Runs the probes, and adds to a mistake what the cluster knows about its cause. If a node exits
- * after the requests have worked, that is the database's failure and explains what follows, so no
- * mistake is reported.
+ * Runs the probes, and adds to a mistake what the cluster knows about its cause. A crash is the
+ * database's failure and explains what follows, so it ends the probes, and no mistake is reported.
  */
 export async function inspectCluster(
   cluster: ReachableCluster,
   options: SmokeTestOptions,
 ): Promise<SmokeTestResult> {
   const survey = new Survey(cluster, options);
-  const stopWatching = cluster.watchExits?.((exit) => void survey.exits.push(exit));
+  const stopWatching = cluster.watchExits?.((exit) => {
+    survey.exits.push(exit);
+    survey.endAfterCrash();
+  });
   const mistake = await runProbes(survey).finally(stopWatching);
 
-  const [exit] = survey.exits;
-  const hasCrashed = survey.hasWorked && exit?.allowed === null;
-  if (mistake === null || hasCrashed) return { survey, mistake: null };
+  if (mistake === null || survey.crash !== undefined) return { survey, mistake: null };
 
+  const [exit] = survey.exits;
   const evidence = [...(mistake.evidence ?? [])];
   if (exit !== undefined) {
     const output = excerptLog(exit.log, EXIT_LINES).map((line) => `  ${line}`);

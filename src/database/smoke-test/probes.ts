@@ -262,7 +262,7 @@ const PROBES: readonly Probe[] = [
 
 /**
  * Sends each probe that applies, and adds its result to the survey. Resolves with the first mistake
- * that the results show, or with null. Rejects only if the signal is aborted.
+ * that the results show, or with null. A crash ends the probes. Rejects only at an interruption.
  */
 export async function runProbes(survey: Survey): Promise<Mistake | null> {
   const sender = new Sender(survey);
@@ -277,6 +277,7 @@ export async function runProbes(survey: Survey): Promise<Mistake | null> {
     return mistake;
   } catch (error) {
     if (error instanceof UnusableTemplate) return error.cause;
+    if (survey.crash !== undefined && !survey.options.signal.aborted) return null;
     throw error;
   }
 }

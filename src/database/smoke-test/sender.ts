@@ -47,7 +47,7 @@ export class UnusableTemplate extends Error {
 /** The error of a request that has timed out. */
 export class NoReply extends Error {}
 
-/** The methods of a sender reject only with `UnusableTemplate`, or if the signal is aborted. */
+/** The methods of a sender reject only with `UnusableTemplate`, or if the survey's signal is aborted. */
 export class Sender {
   readonly #survey;
   readonly #definition;
@@ -101,13 +101,14 @@ export class Sender {
   /** Performs one operation, and records what was sent and received. */
   async send(request: Request): Promise<Attempt> {
     const survey = this.#survey;
+    survey.signal.throwIfAborted();
     const { node } = request;
     const exchanges: Exchange[] = [];
     const { value, error } = await this.#perform(
       request,
       (exchange) => void exchanges.push(exchange),
     );
-    survey.options.signal.throwIfAborted();
+    survey.signal.throwIfAborted();
 
     const last = exchanges.at(-1);
     const lines = exchanges.slice(-2).flatMap(formatExchange);
@@ -121,6 +122,7 @@ export class Sender {
 
     const attempt = { ...request, value, error, reply, lastNode: last?.node ?? node, lines };
     survey.hasWorked ||= shows(attempt);
+    survey.endAfterCrash();
     // Once the requests have worked, an error that has a correction is only a failed operation. A
     // large value can cause such an error.
     if (error instanceof TemplateError && !(survey.hasWorked && error.correction !== undefined)) {
@@ -170,7 +172,7 @@ export class Sender {
         // The listener is on a derived signal, because the shared one would warn about its many
         // listeners.
         const { signal } = stop;
-        AbortSignal.any([options.signal]).addEventListener("abort", giveUp, { signal });
+        AbortSignal.any([survey.signal]).addEventListener("abort", giveUp, { signal });
 
         run(reject, async () => {
           const client = createDatabaseClient(definition, request.node, {

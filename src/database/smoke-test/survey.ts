@@ -4,6 +4,7 @@
  */
 
 import type { EdgeCaseName } from "../../../checker/edge-cases.js";
+import { reportsDefect } from "../../../checker/run/logs.js";
 import type { NodeExit, Remark } from "../../../checker/run/run-record.js";
 import type { WaitObserver } from "../../core/log.js";
 import { toMilliseconds } from "../../option.js";
@@ -134,6 +135,9 @@ export class Survey {
   slowestMs = 0;
   /** Whether a value was written and read back. */
   hasWorked = false;
+  /** Aborted when the smoke test is interrupted, or a node has crashed. It ends all requests. */
+  readonly signal: AbortSignal;
+  readonly #crashed = new AbortController();
 
   readonly cluster;
   readonly options;
@@ -152,6 +156,7 @@ export class Survey {
     const { clientNodes, readyWithin } = definition;
     this.cluster = cluster;
     this.options = options;
+    this.signal = AbortSignal.any([options.signal, this.#crashed.signal]);
     this.definition = definition;
     this.templates = findTemplates(definition);
     this.operations = listOperations(definition);
@@ -159,6 +164,21 @@ export class Survey {
     this.clientNodes = typeof clientNodes === "object" ? clientNodes : this.nodes;
     this.waitMs = readyWithin ? toMilliseconds(readyWithin) : WAIT_MS;
     this.keyPrefix = `${options.keyPrefix}${PROBE_PREFIX}P`;
+  }
+
+  /**
+   * The exit that is a failure of the store, if there is one. Before the requests have worked, a
+   * mistake in the definition may explain an exit, unless the node has logged a defect of its own.
+   */
+  get crash(): NodeExit | undefined {
+    return this.exits.find(
+      ({ allowed, log }) => allowed === null && (this.hasWorked || log.some(reportsDefect)),
+    );
+  }
+
+  /** Ends the smoke test if a node has crashed, because no further request could change the verdict. */
+  endAfterCrash(): void {
+    if (this.crash !== undefined) this.#crashed.abort();
   }
 
   /** What the definition says about the replies to an operation. A client has no such rules. */

@@ -16,7 +16,8 @@ import {
   isUnusualInteger,
 } from "../../../checker/edge-cases.js";
 import { excerptLog } from "../../../checker/run/logs.js";
-import { sleep } from "../../../nemesis/timeout.js";
+import type { NodeExit } from "../../../checker/run/run-record.js";
+import { sleep, sleepUntil } from "../../../nemesis/timeout.js";
 import { formatText, previewValue } from "../../core/encoding.js";
 import { shorten } from "../../core/exchange-text.js";
 import { listPlaces, type Templates } from "../templates/protocols.js";
@@ -105,45 +106,56 @@ export async function tryEdgeCases(sender: Sender, survey: Survey): Promise<Trie
 
   const problems = new Map<EdgeCaseName, Problem | null>();
   let harm = null as TriedEdgeCases["harm"];
-  const lookForHarm = async (edgeCase: EdgeCaseName | null): Promise<void> => {
+  /** The latest edge case that was sent, if they are tried one by one. */
+  let suspect = null as EdgeCaseName | null;
+  const noteHarm = (damage: string): void => {
+    const after = suspect === null ? "" : `after ${describeSample(EDGE_CASES[suspect])} was sent, `;
+    harm ??= { edgeCase: suspect, why: after + damage };
+  };
+  const lookForHarm = async (): Promise<void> => {
     const damage = await findHarm(sender, survey, working);
-    if (damage === null) return;
-    const why =
-      edgeCase === null
-        ? damage
-        : `after ${describeSample(EDGE_CASES[edgeCase])} was sent, ${damage}`;
-    harm ??= { edgeCase, why };
+    if (damage !== null) noteHarm(damage);
   };
 
   // The clients take turns among the writers, which saves time if each node is slow.
   const work = async (pending: Iterable<EdgeCaseName>, client: number): Promise<void> => {
     const writer = writers[client % writers.length]!;
     for (const name of pending) {
-      problems.set(
-        name,
-        harm === null
-          ? await judge(EDGE_CASES[name], writer)
-          : untested("the store no longer worked"),
-      );
-      if (harm === null && (isOneByOne || problems.get(name) !== null)) {
-        await lookForHarm(isOneByOne ? name : null);
-      }
+      if (harm !== null) return;
+      if (isOneByOne) suspect = name;
+      problems.set(name, await judge(EDGE_CASES[name], writer));
+      if (harm === null && (isOneByOne || problems.get(name) !== null)) await lookForHarm();
     }
   };
-  const queue = names.values();
-  await Promise.all(Array.from({ length: isAlone ? 1 : CLIENTS }, (_, i) => work(queue, i)));
 
-  // The clients may have been in each other's way, so what has failed is tried again alone. An edge
-  // case that stays unsettled even then is left to the run.
-  if (!isAlone) {
-    isAlone = true;
-    controls.clear();
-    await work(
-      names.filter((name) => problems.get(name)?.kind === "unsettled"),
-      0,
-    );
+  try {
+    // A store may fail some time after any write. So an edge case is blamed only if the plain keys
+    // before it have done no harm for a while.
+    if (isOneByOne && names.length > 0) {
+      await sleepUntil(time.nowMs() + GRACE_MS, survey.signal, time);
+      await lookForHarm();
+    }
+
+    const queue = names.values();
+    await Promise.all(Array.from({ length: isAlone ? 1 : CLIENTS }, (_, i) => work(queue, i)));
+
+    // The clients may have been in each other's way, so what has failed is tried again alone. An
+    // edge case that stays unsettled even then is left to the run.
+    if (!isAlone) {
+      isAlone = true;
+      controls.clear();
+      const unsettled = names.filter((name) => problems.get(name)?.kind === "unsettled");
+      await work(unsettled, 0);
+    }
+    suspect = null;
+    if (harm === null && names.length > 0) await lookForHarm();
+  } catch (error) {
+    if (survey.crash === undefined || survey.options.signal.aborted) throw error;
   }
-  if (harm === null && names.length > 0) await lookForHarm(null);
+  if (survey.crash !== undefined && names.length > 0) noteHarm(describeCrash(survey.crash));
+  for (const name of names) {
+    if (!problems.has(name)) problems.set(name, untested("the store no longer worked"));
+  }
 
   const list = (...kinds: readonly (Problem["kind"] | false)[]) =>
     names.flatMap((what) => {
@@ -157,9 +169,9 @@ const listPlainWrites = (survey: Survey, nodes: readonly string[]): readonly Req
   nodes.map((node) => ask("write", survey.entryOf(node, "z")));
 
 /**
- * Says how the store has been harmed, or resolves with null if it still works. A value may crash a
- * node, and a value that a store refuses may stay in its log and block all that follows. `working`
- * are the nodes that accepted writes before. Others may take their place, as after an election.
+ * Says how the store has been harmed, or resolves with null if it still works. A value that a store
+ * refuses may stay in its log and block all that follows. `working` are the nodes that accepted
+ * writes before. Others may take their place, as after an election. Rejects after a crash.
  */
 async function findHarm(
   sender: Sender,
@@ -194,18 +206,18 @@ async function findHarm(
   }
 
   if (options.isOneByOne) await sleep(EXIT_MS, cluster.time);
-  const exit = exits.find(({ allowed }) => allowed === null);
-  if (exit !== undefined) {
-    const lastLines = excerptLog(exit.log, 3).join(" | ");
-    const ending = exit.log.length === 0 ? "" : `; its log ends with: ${lastLines}`;
-    return `${exit.node} exited (${exit.status})${ending}`;
-  }
+  survey.signal.throwIfAborted();
   if (isEnough(writes) || exits.length > 0) return null;
 
   const failed = writes.find(hangs) ?? writes.find((write) => !hasSucceeded(write))!;
   const logged = options.findLogged?.(failed.node);
   const cause = logged === undefined ? "" : `; it has logged: ${shorten(logged)}`;
   return `no write succeeded any more at ${failed.node} ("${describeFailure(failed)}")${cause}`;
+}
+
+function describeCrash({ node, status, log }: NodeExit): string {
+  const ending = log.length === 0 ? "" : `; its log ends with: ${excerptLog(log, 3).join(" | ")}`;
+  return `${node} exited (${status})${ending}`;
 }
 
 const isUnanswered = ({ error }: Attempt): boolean => error instanceof NoReply;
