@@ -6,7 +6,7 @@
  */
 
 import { addTo, countEach } from "../base/lists.js";
-import { formatCount, formatList } from "../base/text.js";
+import { formatCount } from "../base/text.js";
 import type { History, Operation } from "../history/operation.js";
 import { columnsOf, OK } from "../history/operation-columns.js";
 import { isMismatchError } from "../history/outcome.js";
