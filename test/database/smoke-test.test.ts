@@ -704,7 +704,7 @@ longTest("such a store does not pass if a key vanishes", async () => {
   const { status, because } = await runStore(onBoth(loses, { http: alike("absentOrFailed") }));
   expect([status, because]).toEqual([
     "invalid",
-    expect.stringMatching(/serves no read .*no value, or a failure/),
+    expect.stringMatching(/serves? no read .*no value, or a failure/),
   ]);
 });
 
