@@ -94,7 +94,7 @@ export function readLogEnd(
  * Removes a usage text from the lines of a log. A program that refuses its arguments prints its
  * usage before or after the error, which would push the error out of sight.
  */
-export function dropUsage(lines: readonly string[]): readonly string[] {
+function dropUsage(lines: readonly string[]): readonly string[] {
   const at = lines.findLastIndex((line) => /^usage(?::(?! *\d)| of \S+:$)/i.test(line));
   const kept = lines.filter(
     (line, i) => at === -1 || i < at || /^(?:\S+ )?(?:error|fatal|panic)\b.*:/i.test(line),
