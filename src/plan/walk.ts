@@ -414,7 +414,7 @@ function listActions(steps: readonly Step[], input: PlanInput, cast: Cast): read
       }
       if (restart !== null) changeTo([...faults, restart]);
       // A pass needs a request during a fault, and the walk may have no other fault.
-      if (cutsPower) {
+      if (cutsPower || (restart !== null && steps.every((one) => one.way === "up"))) {
         actions.push({ kind: "send", request: "read", to: who, count: 1, limitMs: toMs(ANSWERS) });
       }
       changeTo(faults);

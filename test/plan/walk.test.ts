@@ -107,6 +107,14 @@ test("a cluster that is shut down has recovered from its earlier restart, howeve
   ]);
 });
 
+test("a single node gets a request while it is down, since a pass needs one during a fault", async () => {
+  const resolved = await planStore({}, { nodes: "1", trials: "all" });
+  for (const { actions } of drawWalks(resolved, "bulk")) {
+    const killed = actions.findIndex(({ kind }) => kind === "inject");
+    expect(actions[killed + 1]).toMatchObject({ kind: "send", to: ["n1"] });
+  }
+});
+
 test("quick walks stop no process", async () => {
   expect(listKinds(drawWalks(await planStore({}), "quick"))).toBe("delay,partition");
 });
