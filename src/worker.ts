@@ -118,11 +118,11 @@ const FORWARDED = [
   "warning",
   "note",
   "trialEnded",
-  "learned",
+  "measured",
   "waiting",
   "waitContinues",
   "waitEnded",
-  "lateness",
+  "eventLoopLag",
   "progress",
 ] as const;
 

@@ -21,13 +21,13 @@ export function blameMachine(
 ): string | null {
   if (unwritable !== null && unwritable.index < index) return unwritable.why;
 
-  const lateMs = measureLateness(late, { fromMs: time / 1e6 - waitedMs, toMs: time / 1e6 });
+  const lateMs = measureLag(late, { fromMs: time / 1e6 - waitedMs, toMs: time / 1e6 });
   if (2 * lateMs <= waitedMs) return null;
   return `the machine was too busy to run kvtest for ${(lateMs / 1000).toFixed(0)} s of that time`;
 }
 
 /** For how many milliseconds of this time kvtest's timers were overdue. */
-export const measureLateness = (late: RunRecord["late"], { fromMs, toMs }: TimeRange): number =>
+export const measureLag = (late: RunRecord["late"], { fromMs, toMs }: TimeRange): number =>
   late.reduce((sum, { time, ms }) => {
     // A timer was overdue from `firedMs - ms` until it fired. Add the overlap with the range.
     const firedMs = time / 1e6;

@@ -159,7 +159,7 @@ export const wasMachineBusy = ({ read, write, lateMs }: PerformanceDetails): boo
   lateMs > LATE_SHARE_MIN * ((read ?? write)?.durationMs ?? 0);
 
 /** Warns if a busy machine has distorted the latencies. Returns an empty text otherwise. */
-export function describeLateness(details: PerformanceDetails): string {
+export function describeLag(details: PerformanceDetails): string {
   if (!wasMachineBusy(details)) return "";
   return `This machine was too busy to run kvtest for ${formatDuration(details.lateMs)}, which adds to the latencies. Lower --rate, or stop other programs.`;
 }

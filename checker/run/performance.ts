@@ -14,7 +14,7 @@ import type { CheckResult } from "../verdict.js";
 import { faultIntervals, mergeIntervals } from "./fault-times.js";
 import { findGaps, type Gap, groupRows, intersectRanges, lengthOf } from "./gaps.js";
 import { measureLatency, measureWindows, UNMEASURED } from "./latency.js";
-import { measureLateness, TICK_MS } from "./machine.js";
+import { measureLag, TICK_MS } from "./machine.js";
 import { hasFailedOver, listOutages } from "./outages.js";
 import type {
   FaultFigures,
@@ -66,7 +66,7 @@ export const measurePerformance = memoize((history: History): PerformanceDetails
 
   // Between the trials, kvtest holds itself up by checking the history. No figure covers that time.
   const late = readRunRecord(history)?.late ?? [];
-  const lateMs = sumBy(periods, (period) => measureLateness(late, period));
+  const lateMs = sumBy(periods, (period) => measureLag(late, period));
 
   return {
     span,
@@ -514,7 +514,7 @@ class Selection {
       .filter(({ ms }) => ms >= this.#stallMs)
       .map(({ time, ms }) => ({ fromMs: time / 1e6 - ms - TICK_MS, toMs: time / 1e6 + TICK_MS }));
     const unseen = intersectRanges(mergeRanges(stalls), periods);
-    const seen = outages.filter((outage) => 2 * measureLateness(late, outage) <= lengthOf(outage));
+    const seen = outages.filter((outage) => 2 * measureLag(late, outage) <= lengthOf(outage));
     const isCertain = unseen.length === 0 && seen.length === outages.length;
     return { seen, possible: isCertain ? seen : mergeRanges([...outages, ...unseen]) };
   }

@@ -25,7 +25,7 @@ const PHASES = {
 type Counts = Parameters<RunObserver["progress"]>[0];
 
 export class ProgressLine
-  implements Omit<RunObserver, "cluster" | "learned" | "lateness" | "waiting" | "trialEnded">
+  implements Omit<RunObserver, "cluster" | "measured" | "eventLoopLag" | "waiting" | "trialEnded">
 {
   readonly #quiet: boolean;
   readonly #verbose: boolean;

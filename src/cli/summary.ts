@@ -7,7 +7,7 @@ import { formatCount, formatList, wrap } from "../../checker/base/text.js";
 import { findDetails, hasAllowedExits } from "../../checker/checks.js";
 import type { Untested } from "../../checker/run/completion.js";
 import {
-  describeLateness,
+  describeLag,
   describeUnsent,
   summarizeAvailability,
 } from "../../checker/run/performance-text.js";
@@ -59,7 +59,7 @@ export function formatSummary(run: Diagnosed, style: Style, isVerbose = false): 
   // machine changes no other answer of the scorecard.
   const statistics = findDetails(verdicts, "statistics");
   const hasLimits = verdicts.some(({ role }) => role === "limit");
-  const showsLateness = statistics !== null && (isVerbose || hasLimits);
+  const showsLag = statistics !== null && (isVerbose || hasLimits);
 
   const lines = [
     `${paint(style, status, status.toUpperCase())}  ${escapeInvisible(subject === null ? title : `${subject}: ${title}`)}`,
@@ -81,7 +81,7 @@ export function formatSummary(run: Diagnosed, style: Style, isVerbose = false): 
     ...field("load", outcomes && outcomes + trials),
     ...field("service", statistics === null || isInvalid ? "" : summarizeAvailability(statistics)),
     ...field("not sent", statistics !== null && isVerbose ? describeUnsent(statistics) : ""),
-    ...field("warning", showsLateness ? describeLateness(statistics) : ""),
+    ...field("warning", showsLag ? describeLag(statistics) : ""),
   ];
 
   const unreached = isValid ? listUnreached(reached) : [];

@@ -178,7 +178,7 @@ export class Cluster implements TestCluster {
       {
         what: "the nodes to be ready",
         describe: () => countMissing(this.nodes.length, listDown()),
-        patienceMs: () => this.#program.readyTimeoutMs,
+        timeoutMs: () => this.#program.readyTimeoutMs,
       },
     );
 
@@ -236,7 +236,7 @@ export class Cluster implements TestCluster {
       {
         what: "the nodes to form a cluster",
         describe: () => countMissing(1, ["a formed cluster"]),
-        patienceMs: () => readyTimeoutMs,
+        timeoutMs: () => readyTimeoutMs,
       },
     );
 

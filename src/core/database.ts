@@ -16,7 +16,7 @@ import type { Parsed } from "./fields.js";
 import type { Guarantees } from "./guarantees.js";
 import type { Log } from "./log.js";
 import type { NetworkKind } from "./network.js";
-import type { Learned, RunObserver } from "./observer.js";
+import type { Measurements, RunObserver } from "./observer.js";
 import type { TestCluster } from "./test-cluster.js";
 import type { DatabaseInfo, TestSpec } from "./test-spec.js";
 import type { FaultNeeds, Trial } from "./trial.js";
@@ -300,7 +300,7 @@ export interface StartContext {
   /** The edge cases to use without trying them first, because an earlier cluster has done so. */
   readonly intactEdgeCases?: readonly string[];
   /** How that cluster has returned them. */
-  readonly replyForms?: Learned["replyForms"];
+  readonly replyForms?: Measurements["replyForms"];
   /** Set by callers that run the smoke test of a definition themselves. */
   readonly skipsSmokeTest?: boolean;
   /** When aborted while the nodes start, they are stopped, and the start fails. Default: never. */
@@ -317,7 +317,7 @@ export interface StartedDatabase {
    * and values exactly as the history has them.
    */
   readonly data?: DataCoverage;
-  readonly replyForms?: Learned["replyForms"];
+  readonly replyForms?: Measurements["replyForms"];
 }
 
 /** How clients use a cluster. */

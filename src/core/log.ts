@@ -32,7 +32,7 @@ export interface LoggedWait {
   readonly what: string;
   readonly describe: () => WaitState;
   /** How long the wait may go on without progress. */
-  readonly patienceMs: () => number;
+  readonly timeoutMs: () => number;
 }
 
 /** Shows to the user what a run waits for. */
@@ -77,7 +77,7 @@ export function logWait(context: WaitContext, wait: LoggedWait): (ending: WaitEn
   let hasNotified = false;
   const notify = (): void => {
     hasNotified = true;
-    observer.waitContinues(wait.what, wait.patienceMs());
+    observer.waitContinues(wait.what, wait.timeoutMs());
     cancel = time.after(NOTIFY_MS, notify);
   };
   let cancel = time.after(NOTIFY_MS, notify);

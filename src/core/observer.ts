@@ -7,7 +7,7 @@ import type { TestCluster } from "./test-cluster.js";
 import type { TrialReport } from "./trial.js";
 
 /** What one cluster of a database has shown, so that later clusters need not spend time on it. */
-export interface Learned {
+export interface Measurements {
   /** Whether and how soon the database replaces its leader. */
   readonly failover?: Failover;
   /** What the first cluster has measured while it had the machine to itself. */
@@ -58,11 +58,11 @@ export interface RunObserver extends ProgressObserver, WaitObserver {
   /** The run has been waiting for the database for a long time, so the machine has room for another. */
   waiting(): void;
   /** How late the timers of the run have been in the last seconds, on average. */
-  lateness(ms: number): void;
+  eventLoopLag(ms: number): void;
   /** A trial of the test's own plan has ended. */
   trialEnded(report: TrialReport): void;
   /** A fact that later clusters of the same database need not find out again. */
-  learned(facts: Learned): void;
+  measured(facts: Measurements): void;
   /**
    * The cluster has started in this process, so that it can be killed at once when kvtest crashes.
    */
@@ -80,9 +80,9 @@ export const completeObserver = (given: Partial<RunObserver> = {}): RunObserver 
   waiting: () => given.waiting?.(),
   waitContinues: (what, timeoutMs) => given.waitContinues?.(what, timeoutMs),
   waitEnded: (what) => given.waitEnded?.(what),
-  lateness: (ms) => given.lateness?.(ms),
+  eventLoopLag: (ms) => given.eventLoopLag?.(ms),
   trialEnded: (report) => given.trialEnded?.(report),
-  learned: (facts) => given.learned?.(facts),
+  measured: (facts) => given.measured?.(facts),
   progress: (counts) => given.progress?.(counts),
   cluster: (cluster) => given.cluster?.(cluster),
 });

@@ -292,12 +292,12 @@ async function startUnharmed(
       isDiskFull(context.dir, [harm.why]) ||
       READ_ONLY.test(harm.why);
     if (isFinal) {
-      if (earlier.exits !== null) observer.learned({ failedEdgeCases });
+      if (earlier.exits !== null) observer.measured({ failedEdgeCases });
       return { ...started, exits };
     }
 
     // The search for the edge case may take minutes. Other runs go on meanwhile, with plain data.
-    observer.learned({ failedEdgeCases: EDGE_CASE_NAMES });
+    observer.measured({ failedEdgeCases: EDGE_CASE_NAMES });
     observer.waiting();
 
     await cluster.stop();

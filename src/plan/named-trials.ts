@@ -137,10 +137,10 @@ export const MEASUREMENT = "away until the others go on";
 export function measureFailover(
   cast: Cast,
   kinds: readonly string[],
-  patienceMs = FAILOVER_LIMIT_MS,
+  timeoutMs = FAILOVER_LIMIT_MS,
 ): Trial | null {
   const { hasRoles, nodes, failover } = cast;
-  const limitMs = failover === undefined ? patienceMs : cast.limitMs;
+  const limitMs = failover === undefined ? timeoutMs : cast.limitMs;
   // A test of partitions alone needs the true failover too. If a leader is cut off and no takeover
   // is seen, the plan measures again without roles.
   const mustSilence = failover === undefined && !hasRoles && cast.canPause;

@@ -10,7 +10,7 @@ import {
 } from "../../checker/run/performance-details.js";
 import {
   describeAvailability,
-  describeLateness,
+  describeLag,
   describeUnsent,
   FEW_SAMPLES_NOTE,
   formatLatency,
@@ -59,7 +59,7 @@ export function renderPerformance(details: PerformanceDetails): Html {
 <div class="bar"><h2 id="performance-title">Latency and throughput</h2><output id="plots-range"></output><span class="grow"></span><span class="group" role="group" aria-label="Zoom of the plots" id="plots-zoom"></span></div>
 <div id="plots">${plots}<div id="plots-cursor" hidden></div></div>
 <ul class="legend">${OUTCOMES.filter(({ name }) => hasDueTimes || name !== "not sent").map(({ name, colour, symbol }) => html`<li><span class="swatch ${colour}" data-symbol="${symbol}"></span>${name}</li>`)}${PERCENTILES.map(({ name, colour }) => html`<li><span class="swatch rule ${colour}"></span>${name}</li>`)}<li><span class="swatch rule dashed"></span>at least, because of timeouts</li><li>pale: too few samples</li></ul>
-<p class="service">${describeAvailability(details)} <span class="note">${unsent && `Not sent: ${unsent}`} ${describeLateness(details)}</span></p>
+<p class="service">${describeAvailability(details)} <span class="note">${unsent && `Not sent: ${unsent}`} ${describeLag(details)}</span></p>
 <details><summary>Figures during and outside faults, and by node</summary>
 <div class="scroll" tabindex="0" role="group" aria-label="Figures"><table class="figures"><thead><tr><td></td>${["available", "longest outage", ...STATISTICS, "throughput"].map((head) => html`<th scope="col">${head}</th>`)}</tr></thead><tbody>${rows}</tbody></table></div>
 <p class="note">An outage is a time in which some or all keys were not served, and “available” is the share of the time without one. ? means that ${STALLED}. &gt; means “at least”, because operations timed out. ${FEW_SAMPLES_NOTE}.</p></details>

@@ -60,7 +60,7 @@ export async function measureBaseline(run: ConnectedRun): Promise<Baseline> {
     rate: await measureRate(run, prober),
     leader: await measureLeader(run),
   };
-  run.observer.learned({ baseline });
+  run.observer.measured({ baseline });
   return {
     services,
     failed,
@@ -81,8 +81,8 @@ async function measureLeader(run: ConnectedRun): Promise<string | null> {
   const { isDone } = await waitFor(run, {
     what: "a measurement of which node leads",
     describe: () => countMissing(1, ["a series of writes without a failure"]),
-    patienceMs: () => JOIN_MS,
-    look: isMeasured,
+    timeoutMs: () => JOIN_MS,
+    poll: isMeasured,
     pauseMs: () => RETRY_MS,
   });
   if (!isDone && !run.signal.aborted) {
@@ -147,8 +147,8 @@ async function measureServices(
       of: 2 * clients.homes.length,
       missing: failed.map(describeFailure),
     }),
-    patienceMs: () => Math.max(JOIN_MS, 2 * test.timeoutMs),
-    look: isMeasured,
+    timeoutMs: () => Math.max(JOIN_MS, 2 * test.timeoutMs),
+    poll: isMeasured,
     pauseMs: () => RETRY_MS,
   });
   for (const node of knownReaders) services.push({ node, kind: "read" });
@@ -201,8 +201,8 @@ async function measureRate(run: ConnectedRun, prober: Prober): Promise<number | 
     await waitFor(run, {
       what: "the database to work off kvtest's own requests that timed out",
       describe: () => countMissing(1, [`an answer in time from ${clients.homes[0]}`]),
-      patienceMs: () => JOIN_MS,
-      async look() {
+      timeoutMs: () => JOIN_MS,
+      async poll() {
         const { error = "" } = await probes[0]!.write(`${PROBE_PREFIX}B0`);
         return !isErrorOf(["timeout"], error);
       },

@@ -21,7 +21,7 @@ import { REPAIR_MS } from "./compare-replicas.js";
 import { PROBE_PREFIX } from "./prober.js";
 import { identify } from "./replicas.js";
 import type { ChangedNodes, Run } from "./run-context.js";
-import { chooseRecoveryPatience, SHORT_PATIENCE_MS, waitFor } from "./wait-for.js";
+import { chooseRecoveryTimeout, SHORT_TIMEOUT_MS, waitFor } from "./wait-for.js";
 
 /** Whether the nodes of this fault come back without their data. */
 function empties({ system, database }: Run, fault: Fault): boolean {
@@ -120,12 +120,12 @@ async function awaitRepair(run: Run): Promise<string | null> {
   // Replicas that have failed to agree before are unlikely to do so now.
   const isHopeless =
     run.hasDiverged === true || (findDump(run) !== undefined && changes.unrepaired.size > 0);
-  const usualMs = test.recoveryTimeoutMs ?? Math.max(REPAIR_MS, chooseRecoveryPatience(run));
+  const usualMs = test.recoveryTimeoutMs ?? Math.max(REPAIR_MS, chooseRecoveryTimeout(run));
   const missing = await awaitReturn(run, {
     nodes,
     after: "wipe",
     listMissing,
-    patienceMs: () => (isHopeless || run.tracker.hasFailed ? SHORT_PATIENCE_MS : usualMs),
+    timeoutMs: () => (isHopeless || run.tracker.hasFailed ? SHORT_TIMEOUT_MS : usualMs),
   });
   if (signal.aborted) return null;
 
@@ -225,11 +225,11 @@ async function awaitMixedService(run: Run, untested: Remark[]): Promise<string |
     baseline.services.some(({ node, kind }) => node === home && kind === "write"),
   );
   const attempts: (readonly string[])[] = [];
-  let looks = 0;
+  let polls = 0;
   const listMissing = async (): Promise<readonly string[]> => {
     // A write may be lost on its way, so further ones follow at growing intervals.
-    if (++looks >= 2 ** attempts.length) {
-      const keys = clients.homes.map((_, i) => `${PROBE_PREFIX}${history.events}x${looks}x${i}`);
+    if (++polls >= 2 ** attempts.length) {
+      const keys = clients.homes.map((_, i) => `${PROBE_PREFIX}${history.events}x${polls}x${i}`);
       const written: string[] = [];
       let failure: string | null = null;
       for (const [i, home] of clients.homes.entries()) {
@@ -253,14 +253,14 @@ async function awaitMixedService(run: Run, untested: Remark[]): Promise<string |
     nodes,
     after: "upgrade",
     listMissing,
-    patienceMs: () => chooseRecoveryPatience(run),
+    timeoutMs: () => chooseRecoveryTimeout(run),
   });
 }
 
 interface ReturnWait extends Pick<NodeReturn, "nodes" | "after"> {
   /** What the nodes still lack. A list that is shorter than any before counts as progress. */
   readonly listMissing: () => Promise<readonly string[]>;
-  readonly patienceMs: () => number;
+  readonly timeoutMs: () => number;
 }
 
 const PAUSE_MS = 200;
@@ -268,7 +268,7 @@ const PAUSE_MS = 200;
 /** Waits until nothing is missing, and records how that ended. Resolves with the reason, or null. */
 async function awaitReturn(
   run: Run,
-  { nodes, after, listMissing, patienceMs }: ReturnWait,
+  { nodes, after, listMissing, timeoutMs }: ReturnWait,
 ): Promise<string | null> {
   const who = formatList(nodes);
   const aim = after === "wipe" ? "get the data of the others" : "serve beside the other version";
@@ -279,9 +279,9 @@ async function awaitReturn(
   const { isDone } = await waitFor(run, {
     what: `${who} to ${aim}`,
     describe: () => countMissing(1, missing.slice(0, 1)),
-    patienceMs,
+    timeoutMs,
     pauseMs: () => PAUSE_MS,
-    async look() {
+    async poll() {
       missing = await listMissing();
       const hasProgressed = missing.length < fewest;
       fewest = Math.min(fewest, missing.length);

@@ -6,7 +6,7 @@
  * have much to catch up on. So kvtest writes new keys (probes). A replica has diverged if it gets
  * them and still lacks old writes, or if it stays without them for as long as a recovery may take.
  *
- * A look is one reading of all replicas, and the patience is how long the wait may go on without
+ * A poll is one reading of all replicas, and the timeout is how long the wait may go on without
  * progress (see wait-for.ts). A dump is the whole state of a node, read with one request.
  */
 
@@ -22,17 +22,17 @@ import { PROBE_PREFIX } from "./prober.js";
 import { recordLost } from "./recovery.js";
 import { CLIENTS_PER_NODE, identify, type Replicas } from "./replicas.js";
 import type { Run } from "./run-context.js";
-import { chooseProgressPatience, chooseRecoveryPatience, SHORT_PATIENCE_MS } from "./wait-for.js";
+import { chooseProgressTimeout, chooseRecoveryTimeout, SHORT_TIMEOUT_MS } from "./wait-for.js";
 import { checkDisk } from "./watches.js";
 
-/** Replicas that keep changing for this many times the patience count as never coming to rest. */
-const PATIENCES_MAX = 6;
+/** Replicas that keep changing for this many times the timeout count as never coming to rest. */
+const TIMEOUTS_MAX = 6;
 /**
  * When the replicas have not changed for this long, the caller's `repair` is called. From then on,
  * probes are written at this interval.
  */
 const REST_MS = 500;
-/** The pause between two looks begins at this length, and grows by a factor up to `REST_MS`. */
+/** The pause between two polls begins at this length, and grows by a factor up to `REST_MS`. */
 const FIRST_PAUSE_MS = 30;
 const PAUSE_GROWTH = 1.6;
 /** A pause may be this share of the wait so far, which bounds the error of the measured time. */
@@ -86,13 +86,13 @@ export async function compareReplicas(
   // is done once, when the short wait is over.
   const expectedMs = findConvergenceLimit(run.test.limits ?? []);
   let limit: ReplicaWait["limit"];
-  const chooseRepairPatience = (): number => {
+  const chooseRepairTimeout = (): number => {
     if (run.hasDiverged) {
       limit = "shortened";
       return LOST_AFTER_MS;
     }
 
-    const shortMs = chooseProgressPatience(run);
+    const shortMs = chooseProgressTimeout(run);
     if (expectedMs !== null) limit = "expected";
     else if (time.nowMs() - startMs >= shortMs) {
       limit ??= replicas.isRequired && run.hasViolation?.() !== true ? "default" : "shortened";
@@ -100,28 +100,28 @@ export async function compareReplicas(
     return limit === "default" ? Math.max(shortMs, REPAIR_MS) : shortMs;
   };
 
-  const choosePatience = (): number => {
+  const chooseTimeout = (): number => {
     // The user is waiting for a violation that is proven already.
     if (run.refuted?.signal.aborted) return REST_MS / 2;
-    if (comparison.isLoss) return Math.min(LOST_AFTER_MS, chooseProgressPatience(run));
-    if (!isWorthWaiting()) return SHORT_PATIENCE_MS;
-    return comparison.isReplicating ? chooseRepairPatience() : chooseRecoveryPatience(run);
+    if (comparison.isLoss) return Math.min(LOST_AFTER_MS, chooseProgressTimeout(run));
+    if (!isWorthWaiting()) return SHORT_TIMEOUT_MS;
+    return comparison.isReplicating ? chooseRepairTimeout() : chooseRecoveryTimeout(run);
   };
 
   const startMs = time.nowMs();
   let actedMs = startMs;
-  // Reading has not repaired the replicas before, and without a dump each look reads the keys anyway.
+  // Reading has not repaired the replicas before, and without a dump each poll reads the keys anyway.
   let isRepaired = run.hasDiverged === true && replicas.source === "reads";
   let isEndless = false;
-  const look = async () => {
+  const poll = async () => {
     const hasChanged = await comparison.read();
     if (comparison.isAgreed() || (run.hasDiverged && !isWorthWaiting())) return true;
 
     const limitMs = isWorthWaiting()
-      ? PATIENCES_MAX * chooseProgressPatience(run) + chooseRecoveryPatience(run)
+      ? TIMEOUTS_MAX * chooseProgressTimeout(run) + chooseRecoveryTimeout(run)
       : 0;
     const ownMs = time.nowMs() - startMs;
-    isEndless = hasChanged && ownMs > limitMs + PATIENCES_MAX * SHORT_PATIENCE_MS;
+    isEndless = hasChanged && ownMs > limitMs + TIMEOUTS_MAX * SHORT_TIMEOUT_MS;
     if (hasChanged) {
       actedMs = time.nowMs();
       return isEndless || "progress";
@@ -136,24 +136,24 @@ export async function compareReplicas(
     }
     isRepaired = true;
     await repair(comparison.isRead ? comparison.differing : []);
-    // If the repair has changed nothing, the next look writes probes at once.
+    // If the repair has changed nothing, the next poll writes probes at once.
     actedMs = time.nowMs() - REST_MS;
     return "progress";
   };
 
-  // Every look is recorded, so the pauses grow to keep the history of a long wait small.
+  // Every poll is recorded, so the pauses grow to keep the history of a long wait small.
   let pauseMs = FIRST_PAUSE_MS;
   const choosePause = (): number => {
     pauseMs = Math.min(REST_MS, PAUSE_GROWTH * pauseMs);
     return Math.max(pauseMs, PAUSE_SHARE * (time.nowMs() - startMs));
   };
 
-  // Probes will be needed in the end, and each look until they arrive reads all keys that differ.
+  // Probes will be needed in the end, and each poll until they arrive reads all keys that differ.
   if (run.hasDiverged && replicas.isLast) await comparison.writeProbes();
 
   // A short wait is over before another cluster could have started.
   const explain = async (): Promise<string> => {
-    if (choosePatience() <= chooseProgressPatience(run) && expectedMs === null) return "";
+    if (chooseTimeout() <= chooseProgressTimeout(run) && expectedMs === null) return "";
     const failures = comparison.isReplicating ? "" : await tryReadsAndWrites(run);
     return (
       failures || `the nodes do not agree (${shorten(comparison.describe().missing[0] ?? "")})`
@@ -162,8 +162,8 @@ export async function compareReplicas(
   const { isDone, waitedMs } = await waitOrPark(run, {
     what: "the nodes to agree",
     describe: () => comparison.describe(),
-    patienceMs: choosePatience,
-    look,
+    timeoutMs: chooseTimeout,
+    poll,
     pauseMs: choosePause,
     explain,
   });

@@ -30,10 +30,10 @@ export async function waitOrPark(run: Run, wait: ParkedWait): Promise<Waited> {
   const startMs = time.nowMs();
   let quietSinceMs = startMs;
   let isParked = false;
-  const isRecovery = (): boolean => wait.patienceMs() === findRecoveryLimit(run);
+  const isRecovery = (): boolean => wait.timeoutMs() === findRecoveryLimit(run);
 
-  const look: Wait["look"] = async () => {
-    const seen = await wait.look();
+  const poll: Wait["poll"] = async () => {
+    const seen = await wait.poll();
     if (seen !== false) quietSinceMs = time.nowMs();
     const quietMs = time.nowMs() - quietSinceMs;
     if (isParked || tracker.hasFailed || quietMs < findParkingMs(run)) return seen;
@@ -47,18 +47,18 @@ export async function waitOrPark(run: Run, wait: ParkedWait): Promise<Waited> {
     observer.waiting();
     const flag = isRecovery() ? " (--recovery-timeout)" : "";
     observer.note(
-      `kvtest: no fault is in effect, but ${why}. The limit is ${formatDuration(wait.patienceMs())}${flag}.`,
+      `kvtest: no fault is in effect, but ${why}. The limit is ${formatDuration(wait.timeoutMs())}${flag}.`,
     );
     return seen;
   };
 
   // While its search goes on, waiting costs nothing. Only a limit of the user ends that earlier.
-  const patienceMs = (): number => {
+  const timeoutMs = (): number => {
     const mayGoOn = isParked && isRecovery() && run.test.recoveryTimeoutMs === undefined;
-    return Math.max(wait.patienceMs(), mayGoOn ? (run.searchEndsMs ?? 0) - startMs : 0);
+    return Math.max(wait.timeoutMs(), mayGoOn ? (run.searchEndsMs ?? 0) - startMs : 0);
   };
 
-  const waited = await waitFor(run, { ...wait, look, patienceMs });
+  const waited = await waitFor(run, { ...wait, poll, timeoutMs });
   if (isParked && waited.isDone && !tracker.hasFailed) {
     const waitedMs = Math.round(time.nowMs() - startMs);
     history.record("unparked", { waitedMs });
@@ -138,9 +138,9 @@ export async function restartIfStuck(run: Run, restart: () => Promise<void>): Pr
   const { waitedMs } = await waitFor(run, {
     what: "the nodes to serve after a restart",
     describe: () => countMissing(1, [describeFailures(lost)]),
-    patienceMs: () => findParkingMs(run),
+    timeoutMs: () => findParkingMs(run),
     pauseMs: () => PAUSE_MS,
-    async look() {
+    async poll() {
       lost = await listLost();
       return lost.length === 0;
     },

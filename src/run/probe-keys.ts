@@ -84,9 +84,9 @@ async function sendProbes(
   await waitFor(run, {
     what: `${probes.nodes.join(", ")} to serve every key that kvtest tries`,
     describe: () => countMissing(PROBE_KEYS.length, probes.pending),
-    patienceMs: limitMs,
+    timeoutMs: limitMs,
     pauseMs: () => PAUSE_MS,
-    async look() {
+    async poll() {
       probes.sendNext();
       // At this pace, no more repetitions hang at once than there are keys.
       await probes.awaitAnswers(isServed, test.timeoutMs / PROBE_KEYS.length);

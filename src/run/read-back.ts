@@ -19,8 +19,8 @@ import { recordLost } from "./recovery.js";
 import { chooseReplicas, followLeader, type Replicas } from "./replicas.js";
 import type { Run } from "./run-context.js";
 import {
-  chooseProgressPatience,
-  chooseRecoveryPatience,
+  chooseProgressTimeout,
+  chooseRecoveryTimeout,
   findRecoveryLimit,
   waitFor,
 } from "./wait-for.js";
@@ -258,7 +258,7 @@ async function readUntilConverged(
   let isComplete = false;
   let convergedMs: number | null = null;
 
-  const look = async (): Promise<boolean> => {
+  const poll = async (): Promise<boolean> => {
     results = [];
     await runWhileProgressing(
       run,
@@ -280,8 +280,8 @@ async function readUntilConverged(
       of: threads.count,
       missing: [isComplete ? "results that agree and stay the same" : "a result for each client"],
     }),
-    patienceMs: () => chooseProgressPatience(run),
-    look,
+    timeoutMs: () => chooseProgressTimeout(run),
+    poll,
     pauseMs: () => READ_INTERVAL_MS,
   });
   return isComplete && !signal.aborted;
@@ -332,17 +332,17 @@ async function runWhileProgressing(
   }).finally(() => (hasEnded = true));
   working.catch(() => undefined);
 
-  const look = () => {
+  const poll = () => {
     const seen = hasEnded || (hasProgressed && "progress");
     hasProgressed = false;
     return seen;
   };
 
   try {
-    const choosePatience = (): number =>
+    const chooseTimeout = (): number =>
       mayAccuse && tracker.succeeded.operations > 0
-        ? chooseRecoveryPatience(run)
-        : chooseProgressPatience(run);
+        ? chooseRecoveryTimeout(run)
+        : chooseProgressTimeout(run);
     const explain = async (): Promise<string> => {
       const [failure] = failuresByNode.values();
       if (failure === undefined || !mayAccuse) return "";
@@ -351,8 +351,8 @@ async function runWhileProgressing(
     return await waitOrPark(run, {
       what: "the final reads",
       describe: () => ({ done, missing: [...failuresByNode.values()] }),
-      patienceMs: choosePatience,
-      look,
+      timeoutMs: chooseTimeout,
+      poll,
       explain,
     });
   } finally {

@@ -19,11 +19,11 @@ import { countMissing, type WaitState } from "../core/log.js";
 import { tryReadsAndWrites, waitOrPark } from "./parking.js";
 import { LOAD_SHARE, type Run } from "./run-context.js";
 import {
-  chooseProgressPatience,
-  chooseRecoveryPatience,
+  chooseProgressTimeout,
+  chooseRecoveryTimeout,
   findRecoveryLimit,
   listUnserved,
-  SHORT_PATIENCE_MS,
+  SHORT_TIMEOUT_MS,
   waitFor,
 } from "./wait-for.js";
 import { checkDisk } from "./watches.js";
@@ -151,7 +151,7 @@ async function awaitClientsServed(run: Run, clientsEnded: AbortSignal): Promise<
     ...listNodesOfClients(run).map((node) => ({ node, kind: ANY_OPERATION })),
   ];
   let askedMs = time.nowMs();
-  const look = (): boolean => {
+  const poll = (): boolean => {
     const unserved = services.filter((service) => !tracker.sinceReverted.serves(service));
     if (clientsEnded.aborted || unserved.length === 0) return true;
 
@@ -167,8 +167,8 @@ async function awaitClientsServed(run: Run, clientsEnded: AbortSignal): Promise<
   const { isDone, waitedMs } = await waitOrPark(run, {
     what: "the clients to be served again",
     describe: () => countMissing(services.length, listUnserved(run, services)),
-    patienceMs: () => chooseRecoveryPatience(run),
-    look,
+    timeoutMs: () => chooseRecoveryTimeout(run),
+    poll,
     explain: () => explainFailures(run, listLost(run, services)),
   });
   if (isDone) return true;
@@ -228,7 +228,7 @@ async function awaitEachKind(
       return listLost(run, [service], halfwayNs)[0] ?? unanswered.get(service) ?? [];
     });
 
-  const look = async (): Promise<boolean> => {
+  const poll = async (): Promise<boolean> => {
     for (const service of services) await sendProbe(run, service, unanswered);
     if (listFailing().length > 0) return false;
     if (clientsEnded.aborted) return true;
@@ -238,10 +238,10 @@ async function awaitEachKind(
       isEachKindTested(run) && services.every((service) => tracker.sinceReverted.serves(service))
     );
   };
-  const choosePatience = (): number => {
-    if (listFailing().length > 0) return chooseRecoveryPatience(run);
+  const chooseTimeout = (): number => {
+    if (listFailing().length > 0) return chooseRecoveryTimeout(run);
     // The generator of a user may never send a kind again.
-    return test.workload.isBuiltIn ? chooseProgressPatience(run) : SHORT_PATIENCE_MS;
+    return test.workload.isBuiltIn ? chooseProgressTimeout(run) : SHORT_TIMEOUT_MS;
   };
 
   const describe = (): WaitState => {
@@ -265,8 +265,8 @@ async function awaitEachKind(
   const { isDone } = await waitOrPark(run, {
     what: "the nodes to serve what they served before the faults",
     describe,
-    patienceMs: choosePatience,
-    look: async () => isRefuted || look(),
+    timeoutMs: chooseTimeout,
+    poll: async () => isRefuted || poll(),
     pauseMs: () => PROBE_INTERVAL_MS,
     explain,
   });
@@ -330,8 +330,8 @@ async function awaitFormed(run: Run): Promise<void> {
         answering < nodes.length ? `an answer of ${nodes[answering]!.name}` : "a formed cluster",
       ],
     }),
-    patienceMs: () => chooseRecoveryPatience(run),
-    look: isFormed,
+    timeoutMs: () => chooseRecoveryTimeout(run),
+    poll: isFormed,
     pauseMs: () => FORMED_POLL_MS,
   });
 }

@@ -15,7 +15,7 @@ import { homeOfThread } from "../core/client.js";
 import { type StartedDatabase, WRITES_UNTIL_SNAPSHOT } from "../core/database.js";
 import { createLoad } from "../core/load.js";
 import type { Log } from "../core/log.js";
-import type { Learned, RunObserver } from "../core/observer.js";
+import type { Measurements, RunObserver } from "../core/observer.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import { hideSecrets } from "../core/secrets.js";
 import { hasStandardTrials, isRegister, needsSessions } from "../core/test-spec.js";
@@ -49,7 +49,7 @@ export interface RunInput extends Omit<ResolvedTest, "loaded">, StartedDatabase 
   /** The failover that an earlier cluster of the same database has shown, if there was one. */
   readonly failover?: Failover;
   /** Likewise, its rate and whether it has a leader. */
-  readonly known?: Learned["baseline"];
+  readonly known?: Measurements["baseline"];
   /** Set once the replicas were seen to diverge, so that no later wait can change that verdict. */
   hasDiverged?: boolean;
   /** Where the nodes and the run keep their files, if they have any. */

@@ -3,7 +3,7 @@
 import type { MessageRetention } from "../check/judge-run.js";
 import type { CommandEvent } from "../cluster/commands.js";
 import type { RemoteHost } from "../cluster/remote-host.js";
-import type { Learned, RunObserver } from "../core/observer.js";
+import type { Measurements, RunObserver } from "../core/observer.js";
 import type { SuiteTestReference } from "../core/test-spec.js";
 
 export interface RunOptions {
@@ -26,7 +26,7 @@ export interface RunOptions {
   /** End the trials at the first detected violation. The final phase follows as usual. */
   readonly failFast?: boolean;
   /** What earlier clusters of the same database have shown. Default: nothing. */
-  readonly learned?: Learned;
+  readonly measured?: Measurements;
   /** Set for the later clusters of a test, which get a report only if they have found something. */
   readonly isAdditional?: boolean;
   /** When aborted while the nodes start, they are stopped, and the start fails. Default: never. */

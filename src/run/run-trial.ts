@@ -47,9 +47,9 @@ import { awaitRecovery } from "./recovery.js";
 import type { Run } from "./run-context.js";
 import { TrialFaults } from "./trial-faults.js";
 import {
-  chooseProgressPatience,
-  chooseRecoveryPatience,
-  SHORT_PATIENCE_MS,
+  chooseProgressTimeout,
+  chooseRecoveryTimeout,
+  SHORT_TIMEOUT_MS,
   waitFor,
 } from "./wait-for.js";
 
@@ -135,7 +135,7 @@ interface ClientWait {
   readonly unit: "requests" | "writes";
   readonly count: number;
   readonly countDone: () => number;
-  readonly patienceMs: () => number;
+  readonly timeoutMs: () => number;
   /** Whether the trial stalls without any, even if the database need not go on without a node. */
   readonly isRequired?: boolean;
 }
@@ -295,7 +295,7 @@ class ActionInterpreter {
     const { test, tracker, time, pacer, history, observer, rate: firstRate } = this.#run;
     let { timeouts } = tracker;
 
-    const look = (): void => {
+    const poll = (): void => {
       const { rate } = this.#run;
       if (rate === null || rate <= this.#lightRate || this.#load.requests !== undefined) return;
       if (tracker.hasHadFault || test.limits !== undefined) return;
@@ -316,9 +316,9 @@ class ActionInterpreter {
         );
       }
       timeouts = tracker.timeouts;
-      cancel = time.after(2 * test.timeoutMs, look);
+      cancel = time.after(2 * test.timeoutMs, poll);
     };
-    let cancel = time.after(2 * test.timeoutMs, look);
+    let cancel = time.after(2 * test.timeoutMs, poll);
     return () => cancel();
   }
 
@@ -611,11 +611,11 @@ class ActionInterpreter {
   }
 
   /** How long a wait may last. Without `limitMs`, that is as long as a recovery, up to `maxMs`. */
-  #choosePatience(limitMs: number | undefined, maxMs = Infinity): number {
+  #chooseTimeout(limitMs: number | undefined, maxMs = Infinity): number {
     if (this.#run.tracker.hasFailed || this.#hasStalled) {
-      return Math.min(SHORT_PATIENCE_MS, limitMs ?? Infinity);
+      return Math.min(SHORT_TIMEOUT_MS, limitMs ?? Infinity);
     }
-    return limitMs ?? Math.min(chooseRecoveryPatience(this.#run), maxMs);
+    return limitMs ?? Math.min(chooseRecoveryTimeout(this.#run), maxMs);
   }
 
   async #awaitRequests({ count, limitMs }: ActionOf<"await-requests">): Promise<void> {
@@ -632,7 +632,7 @@ class ActionInterpreter {
       unit: "requests",
       count,
       countDone: () => history.counts.invoke - sentBefore,
-      patienceMs: () => this.#choosePatience(limitMs),
+      timeoutMs: () => this.#chooseTimeout(limitMs),
     });
   }
 
@@ -641,16 +641,16 @@ class ActionInterpreter {
 
     // The first write may take as long as a recovery. The wait for later writes is capped, so that
     // it does not grow with the length of earlier faults.
-    const patienceMs = (): number =>
-      this.#choosePatience(limitMs, tracker.succeeded.writes > 0 ? WARM_UP_MAX_MS : Infinity);
+    const timeoutMs = (): number =>
+      this.#chooseTimeout(limitMs, tracker.succeeded.writes > 0 ? WARM_UP_MAX_MS : Infinity);
 
     pacer.wantsWrites = true;
-    await this.#awaitClients({ ...this.#countWrites(count), patienceMs });
+    await this.#awaitClients({ ...this.#countWrites(count), timeoutMs });
     pacer.wantsWrites = false;
   }
 
   /** Begins to count acknowledged writes, of which `count` are wanted. */
-  #countWrites(count: number): Omit<ClientWait, "patienceMs"> {
+  #countWrites(count: number): Omit<ClientWait, "timeoutMs"> {
     const { history, tracker } = this.#run;
 
     // If the trial fills the database, the keys of earlier trials replace up to half of its writes.
@@ -677,20 +677,20 @@ class ActionInterpreter {
     const run = this.#run;
     const { history, tracker, baseline, signal } = run;
     const { timeline } = tracker;
-    const patienceMs = (): number => this.#choosePatience(limitMs);
+    const timeoutMs = (): number => this.#chooseTimeout(limitMs);
     if (run.rate === 0) return;
 
     if (!baseline.canProbeKeys && this.#load.requests === "none") {
       const to = run.test.nodes.filter((node) => !timeline.isAway(node));
-      await this.#repeat({ kind: "repeat", request: "write", to, limitMs: patienceMs() });
+      await this.#repeat({ kind: "repeat", request: "write", to, limitMs: timeoutMs() });
       return;
     }
     if (!baseline.canProbeKeys) {
-      return this.#awaitClients({ ...this.#countWrites(1), patienceMs, isRequired });
+      return this.#awaitClients({ ...this.#countWrites(1), timeoutMs, isRequired });
     }
 
     const startMs = run.time.nowMs();
-    const keys = await probeKeys(run, patienceMs);
+    const keys = await probeKeys(run, timeoutMs);
     if (signal.aborted || tracker.hasFailed) return;
 
     if (timeline.open.length > 0) history.record("keys", keys);
@@ -712,7 +712,7 @@ class ActionInterpreter {
     unit,
     count,
     countDone,
-    patienceMs,
+    timeoutMs,
     isRequired = false,
   }: ClientWait): Promise<void> {
     const run = this.#run;
@@ -727,8 +727,8 @@ class ActionInterpreter {
         of: count,
         missing: [`${unit} at ${present.join(", ")}`],
       }),
-      patienceMs,
-      look: () => countDone() >= count,
+      timeoutMs,
+      poll: () => countDone() >= count,
     });
     if (isDone || signal.aborted) return;
 
@@ -763,13 +763,13 @@ async function assignRoles(
     return foundLeader !== null;
   };
 
-  const patienceMs =
-    run.system.leader === undefined ? chooseProgressPatience(run) : chooseRecoveryPatience(run);
+  const timeoutMs =
+    run.system.leader === undefined ? chooseProgressTimeout(run) : chooseRecoveryTimeout(run);
   await waitFor(run, {
     what: "a leader",
     describe: () => countMissing(1, [`none of ${nodes.join(", ")} is known to lead`]),
-    patienceMs: () => patienceMs,
-    look: hasLeader,
+    timeoutMs: () => timeoutMs,
+    poll: hasLeader,
     pauseMs: () => LEADER_POLL_MS,
   });
   noteLeader(run, foundLeader);

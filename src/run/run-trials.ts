@@ -41,7 +41,7 @@ import { readBack, readBackAll } from "./read-back.js";
 import { beginRun, connectClients, prepareRun, type Run, type RunInput } from "./run-context.js";
 import { runTrial, type TrialOutcome } from "./run-trial.js";
 import { TrialFaults } from "./trial-faults.js";
-import { ExitWatch, watchLateness, watchLeader } from "./watches.js";
+import { ExitWatch, watchLag, watchLeader } from "./watches.js";
 
 /**
  * Measures the baseline, runs the trials of the plan, and reads everything back. All events are
@@ -66,7 +66,7 @@ export async function runTrials(input: RunInput, measure = measureBaseline): Pro
     });
 
     exits.recordIn(run);
-    watchLateness(run, watching.signal);
+    watchLag(run, watching.signal);
     watchLeader(run, watching.signal);
 
     if (listSilentNodes(run.serving, run.baseline).length === 0) {
@@ -323,7 +323,7 @@ function noteFailover(run: Run, trial: Trial, outcome: TrialOutcome): Failover |
   const isWhole = isConfirmed && !run.signal.aborted && !run.tracker.hasFailed;
   if (!trial.measuresFailover || !(stuck || isWhole)) return undefined;
 
-  observer.learned({ failover });
+  observer.measured({ failover });
   return failover;
 }
 

@@ -136,9 +136,9 @@ async function runInDirectory(
       log,
       signal,
       cancelStart: options.cancelStart,
-      intactEdgeCases: options.learned?.edgeCases,
-      replyForms: options.learned?.replyForms,
-      failedEdgeCases: options.learned?.failedEdgeCases,
+      intactEdgeCases: options.measured?.edgeCases,
+      replyForms: options.measured?.replyForms,
+      failedEdgeCases: options.measured?.failedEdgeCases,
     });
     observer.cluster(started.cluster);
 
@@ -213,11 +213,11 @@ async function record(
     if (failFast) refuted.abort();
   };
 
-  observer.learned({ edgeCases: data?.edgeCases, replyForms: recording.replyForms });
+  observer.measured({ edgeCases: data?.edgeCases, replyForms: recording.replyForms });
   const failedEdgeCases = [...(data?.harmful ?? []), ...(data?.changed ?? [])];
   if (failedEdgeCases[0] !== undefined) {
-    const known = options.learned?.failedEdgeCases ?? [];
-    observer.learned({ failedEdgeCases: [...known, ...failedEdgeCases.map(({ what }) => what)] });
+    const known = options.measured?.failedEdgeCases ?? [];
+    observer.measured({ failedEdgeCases: [...known, ...failedEdgeCases.map(({ what }) => what)] });
     announce(`${failedEdgeCases[0].what}: ${failedEdgeCases[0].why}`);
   }
 
@@ -297,8 +297,8 @@ async function record(
       signal,
       endTrials: AbortSignal.any([refuted.signal, unwritable.signal]),
       refuted,
-      failover: options.learned?.failover,
-      known: options.learned?.baseline,
+      failover: options.measured?.failover,
+      known: options.measured?.baseline,
       onTrials: (trials) => saveTrials(dir, trials, observer),
       hasViolation: () => failedEdgeCases.length > 0 || check(1, false),
       readHistory: () => readSoFar(file, history),

@@ -1,7 +1,7 @@
 /**
  * The one way in which a run waits for the database, and how long it does so.
  *
- * A wait polls: each poll is a look. Its patience is how long it goes on without progress.
+ * A wait polls. Its timeout is how long it goes on without progress.
  */
 
 import { ifKnown, type Service } from "../../checker/run/run-record.js";
@@ -13,10 +13,10 @@ import { type LoggedWait, logWait, type WaitEnding, type WaitObserver } from "..
 import type { Run } from "./run-context.js";
 
 /**
- * What a look has found. It is true if what was awaited has happened. It is "progress" if that has
+ * What a poll has found. It is true if what was awaited has happened. It is "progress" if that has
  * not happened but something has changed, so that the timeout begins anew.
  */
-type Sighting = boolean | "progress";
+type PollResult = boolean | "progress";
 
 const DEFAULT_PAUSE_MS = 20;
 
@@ -27,36 +27,36 @@ export interface Waited {
 }
 
 export interface Wait extends LoggedWait {
-  /** How long the wait may go on without progress. It is asked again after each look. */
-  readonly patienceMs: () => number;
-  readonly look: () => Sighting | Promise<Sighting>;
-  /** The time between two looks. Default: `DEFAULT_PAUSE_MS`. */
+  /** How long the wait may go on without progress. It is asked again after each poll. */
+  readonly timeoutMs: () => number;
+  readonly poll: () => PollResult | Promise<PollResult>;
+  /** The time between two polls. Default: `DEFAULT_PAUSE_MS`. */
   readonly pauseMs?: () => number;
 }
 
 /**
- * Calls `look` until it returns true, the signal is aborted, or nothing has progressed for
- * `patienceMs`. The last call begins after that time, so a pause of kvtest itself cannot end the
- * wait without one more look.
+ * Calls `poll` until it returns true, the signal is aborted, or nothing has progressed for
+ * `timeoutMs`. The last call begins after that time, so a pause of kvtest itself cannot end the
+ * wait without one more poll.
  */
 export async function waitFor(
   run: Pick<Run, "time" | "signal" | "log"> & { readonly observer?: WaitObserver },
   wait: Wait,
 ): Promise<Waited> {
   const { time, signal } = run;
-  const { patienceMs, look, pauseMs = () => DEFAULT_PAUSE_MS } = wait;
+  const { timeoutMs, poll, pauseMs = () => DEFAULT_PAUSE_MS } = wait;
   const logEnd = logWait(run, wait);
   let ending: WaitEnding = "stopped";
 
   try {
     let progressMs = time.nowMs();
     for (;;) {
-      const lookedMs = time.nowMs();
-      const seen = !signal.aborted && (await look());
+      const polledMs = time.nowMs();
+      const seen = !signal.aborted && (await poll());
       if (seen === "progress") progressMs = time.nowMs();
 
       const isDone = seen === true;
-      if (isDone || signal.aborted || lookedMs - progressMs >= patienceMs()) {
+      if (isDone || signal.aborted || polledMs - progressMs >= timeoutMs()) {
         if (isDone) ending = "finished";
         else if (!signal.aborted) ending = "gave up";
         return { isDone, waitedMs: Math.round(time.nowMs() - progressMs) };
@@ -79,9 +79,9 @@ export const listUnserved = ({ tracker }: Run, services: readonly Service[]): re
     });
 
 /** The timeout of a wait whose result cannot change the verdict. */
-export const SHORT_PATIENCE_MS = 1500;
+export const SHORT_TIMEOUT_MS = 1500;
 /** The least time for which a working database may show no progress. */
-const PROGRESS_PATIENCE_MS = 8000;
+const PROGRESS_TIMEOUT_MS = 8000;
 /** A correct Consul has needed eleven failovers on a busy machine, and 33 s. */
 const RECOVERY = { failovers: 20, minMs: 30_000 };
 
@@ -89,20 +89,20 @@ const RECOVERY = { failovers: 20, minMs: 30_000 };
  * How long a working database may show no progress. After a partition, TCP may wait as long again
  * before it retransmits.
  */
-export function chooseProgressPatience({
+export function chooseProgressTimeout({
   test: { timeoutMs, limits = [] },
   database,
   tracker,
 }: Run): number {
-  if (tracker.hasFailed) return SHORT_PATIENCE_MS;
+  if (tracker.hasFailed) return SHORT_TIMEOUT_MS;
   const { delayMs = 0 } = database.support;
-  const usualMs = PROGRESS_PATIENCE_MS + 2 * (tracker.longestFaultMs + delayMs);
+  const usualMs = PROGRESS_TIMEOUT_MS + 2 * (tracker.longestFaultMs + delayMs);
   return Math.max(usualMs, 2 * timeoutMs, findConvergenceLimit(limits) ?? 0);
 }
 
 /** How long a wait for the database to serve again goes on. It is short once the run has failed. */
-export const chooseRecoveryPatience = (run: Run): number =>
-  run.tracker.hasFailed ? SHORT_PATIENCE_MS : findRecoveryLimit(run);
+export const chooseRecoveryTimeout = (run: Run): number =>
+  run.tracker.hasFailed ? SHORT_TIMEOUT_MS : findRecoveryLimit(run);
 
 /** The time of a failover: as it was measured, or else as it was stated or is common. */
 export const findFailoverMs = ({ baseline, database }: Run): number =>

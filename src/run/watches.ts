@@ -66,17 +66,14 @@ export function checkDisk(
   return true;
 }
 
-/** The mean lateness is that of about so many timers. */
+/** The mean event-loop lag is that of about so many timers. */
 const TICKS = 10;
 
 /**
  * Records whenever a timer of kvtest is late by more than its own length. A machine that was too
  * busy to run kvtest on time has held up the nodes too.
  */
-export function watchLateness(
-  { time, history, observer, tracker }: Run,
-  stopped: AbortSignal,
-): void {
+export function watchLag({ time, history, observer, tracker }: Run, stopped: AbortSignal): void {
   const watch = async (): Promise<void> => {
     let dueMs = time.nowMs() + TICK_MS;
     let meanMs = 0;
@@ -86,7 +83,7 @@ export function watchLateness(
       if (ms > TICK_MS && !stopped.aborted) history.record("late", { ms });
 
       meanMs += (ms - meanMs) / TICKS;
-      if (tick % (TICKS / 2) === 0) observer.lateness(meanMs);
+      if (tick % (TICKS / 2) === 0) observer.eventLoopLag(meanMs);
       dueMs = time.nowMs() + TICK_MS;
     }
   };

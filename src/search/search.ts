@@ -241,7 +241,7 @@ class Search {
         if (cluster.isParked && (this.#speaker ??= cluster) !== cluster) return;
         this.#options.observer.note?.(text);
       },
-      lateness: slot.reportLag,
+      eventLoopLag: slot.reportLag,
       violation: (text) => this.#announce(cluster, text),
     };
     const controls = { signal, failFast, observer, isAdditional: this.#reporter !== cluster };

@@ -77,9 +77,9 @@ test("the runs of a search share a worker", async () => {
   const workersMax = Math.ceil(availableParallelism() / 3);
   await withRunner({ label, signal: new AbortController().signal }, async (runner) => {
     const seen = new Set<number>();
-    const lateness = () => listWorkers().forEach((pid) => seen.add(pid));
+    const eventLoopLag = () => listWorkers().forEach((pid) => seen.add(pid));
     const runs = [1, 2].map(() =>
-      runner.evaluate({ ...request, observer: { lateness }, isOneOfMany: true }),
+      runner.evaluate({ ...request, observer: { eventLoopLag }, isOneOfMany: true }),
     );
 
     expect((await Promise.all(runs)).map((run) => run?.result?.status)).toEqual(["valid", "valid"]);

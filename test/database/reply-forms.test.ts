@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from "vitest";
 import type { Json } from "../../checker/base/json.js";
 import { checkIntact, EDGE_CASES } from "../../checker/edge-cases.js";
 import type { Endpoint } from "../../src/core/endpoint.js";
-import type { Learned } from "../../src/core/observer.js";
+import type { Measurements } from "../../src/core/observer.js";
 import { ReplyForms } from "../../src/database/reply-forms.js";
 import type { HttpRequest } from "../../src/database/templates/http.js";
 import { findTemplates } from "../../src/database/templates/protocols.js";
@@ -153,8 +153,8 @@ test("an unexpected reply is a violation that shows the reply, and how to declar
 longTest(
   "a cluster that does not try the edge cases accepts the forms that the first one has seen",
   async () => {
-    let learned: Learned = {};
-    const runCluster = async (known: Learned) => {
+    let measured: Measurements = {};
+    const runCluster = async (known: Measurements) => {
       // The store puts quotes only around texts that could be taken for numbers.
       const data = new Map<string, Json>();
       const encode = (value: Json) =>
@@ -166,15 +166,15 @@ longTest(
         }),
         { workload: "unique-register", expect: "linearizable", timeLimit: "1s" },
         {
-          learned: known,
+          measured: known,
           fields: { edgeCases: ["text values", "Unicode values", "digits as text"] },
-          observer: { learned: (facts) => (learned = { ...facts, ...learned }) },
+          observer: { measured: (facts) => (measured = { ...facts, ...measured }) },
         },
       );
       return verdict.status;
     };
 
-    expect([await runCluster({}), await runCluster(learned)]).toEqual(["valid", "valid"]);
-    expect(await runCluster({ ...learned, replyForms: [] })).toBe("invalid");
+    expect([await runCluster({}), await runCluster(measured)]).toEqual(["valid", "valid"]);
+    expect(await runCluster({ ...measured, replyForms: [] })).toBe("invalid");
   },
 );

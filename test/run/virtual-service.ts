@@ -11,7 +11,7 @@ import { loadDatabase } from "../../src/config/load.js";
 import { withOptions } from "../../src/config/options.js";
 import { requireResolved } from "../../src/config/resolve-test.js";
 import type { StartContext } from "../../src/core/database.js";
-import { completeObserver, type Learned, type RunObserver } from "../../src/core/observer.js";
+import { completeObserver, type Measurements, type RunObserver } from "../../src/core/observer.js";
 import { nameNodes } from "../../src/core/test-spec.js";
 import type { PickTrial, Trial } from "../../src/core/trial.js";
 import { connectClients, type DefinedDatabase } from "../../src/database/create-database.js";
@@ -42,7 +42,7 @@ interface Circumstances {
   /** Gives the trials as a search does. */
   readonly pickTrial?: PickTrial;
   readonly failFast?: boolean;
-  readonly learned?: Learned;
+  readonly measured?: Measurements;
   /** Further fields of the definition. */
   readonly fields?: object;
   /** What faults can do besides hitting the links. */
@@ -61,7 +61,7 @@ export async function runService(
     pickTrial,
     failFast,
     signal,
-    learned,
+    measured,
     fields,
     system,
     observer,
@@ -157,7 +157,7 @@ export async function runService(
     {
       out,
       failFast,
-      learned,
+      measured,
       allowUntested: false,
       command: "kvtest run",
       signal: signal ?? new AbortController().signal,

@@ -6,18 +6,18 @@ import { waitFor } from "../../src/run/wait-for.js";
 import { VirtualTime } from "../nemesis/virtual-time.js";
 
 /**
- * Waits with a patience of one second for something that happens after five. It progresses until
+ * Waits with a timeout of one second for something that happens after five. It progresses until
  * `progressUntilMs`.
  */
 function wait(progressUntilMs: number, log?: Log) {
   const time = new VirtualTime();
   const startMs = time.nowMs();
-  const look = () =>
+  const poll = () =>
     time.nowMs() - startMs >= 5000 || (time.nowMs() - startMs <= progressUntilMs && "progress");
   return time.advanceUntil(
     waitFor(
       { time, signal: new AbortController().signal, log },
-      { what: "an event", describe: () => countMissing(3, ["n2"]), patienceMs: () => 1000, look },
+      { what: "an event", describe: () => countMissing(3, ["n2"]), timeoutMs: () => 1000, poll },
     ),
   );
 }
@@ -26,7 +26,7 @@ test("a wait goes on for as long as there is progress", async () => {
   expect((await wait(4500)).isDone).toBe(true);
 });
 
-test("a wait gives up when nothing has progressed for its patience", async () => {
+test("a wait gives up when nothing has progressed for its timeout", async () => {
   expect(await wait(2000)).toEqual({ isDone: false, waitedMs: 1000 });
 });
 
@@ -62,7 +62,7 @@ test("a long wait logs its state, and warns once that stops changing", async () 
   await time.advanceUntil(
     waitFor(
       { time, signal: new AbortController().signal, log },
-      { what: "the nodes", describe, patienceMs: () => 25_000, look: () => false },
+      { what: "the nodes", describe, timeoutMs: () => 25_000, poll: () => false },
     ),
   );
 
@@ -88,7 +88,7 @@ test("the observer hears each second what a wait is for, and its timeout", async
 
   for (const ms of [500, 2500]) {
     await time.advanceUntil(
-      waitFor(run, { what: "a leader", describe, patienceMs: () => ms, look: () => false }),
+      waitFor(run, { what: "a leader", describe, timeoutMs: () => ms, poll: () => false }),
     );
   }
   expect(heard).toEqual(["a leader, 2500", "a leader, 2500", "a leader, ended"]);

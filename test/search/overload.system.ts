@@ -28,7 +28,7 @@ test.runIf(countCores() > 1)(
       async runCluster(_, { signal, observer, pickTrial }) {
         const number = started++;
         await pickTrial!(null);
-        observer!.lateness!(1000);
+        observer!.eventLoopLag!(1000);
         await new Promise((resolve) => signal!.addEventListener("abort", resolve));
         stopped.push(number);
         await pickTrial!({ effects: ["kill"], isWhole: false, isLast: true });

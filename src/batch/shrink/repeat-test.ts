@@ -6,7 +6,7 @@
 import { mkdirSync, rmSync } from "node:fs";
 import { describeMissed } from "../../../checker/run/situations.js";
 import { createPlan, listFaultNames } from "../../config/choose-plan.js";
-import type { Learned } from "../../core/observer.js";
+import type { Measurements } from "../../core/observer.js";
 import type { ResolvedTest } from "../../core/resolved-test.js";
 import { DATA_CHECKERS } from "../../diagnosis/outline.js";
 import { runPool, type Slot } from "../../search/pool.js";
@@ -87,7 +87,7 @@ class Repeater {
   readonly #running = new Map<AbortController, Series>();
   /** How many reruns may run at once, after one has failed beside others. */
   #room = Infinity;
-  #learned: Learned = {};
+  #measured: Measurements = {};
 
   constructor(resolved: ResolvedTest, options: RepeatOptions) {
     this.#resolved = resolved;
@@ -129,20 +129,20 @@ class Repeater {
     const kept = {
       ...this.#options.kept,
       failFast: !isSimulated,
-      learned: isAboutData ? {} : this.#learned,
+      measured: isAboutData ? {} : this.#measured,
     };
     const request: RunRequest = {
       test: planRerun({ ...this.#resolved, written: series }, seed),
       kept: isSimulated ? null : kept,
       isOneOfMany: this.#options.jobs !== 1,
       observer: {
-        lateness: slot.reportLag,
+        eventLoopLag: slot.reportLag,
         waiting: slot.park,
-        learned: ({ edgeCases, replyForms, baseline }) => {
-          this.#learned = {
-            edgeCases: this.#learned.edgeCases ?? edgeCases,
-            replyForms: this.#learned.replyForms ?? replyForms,
-            baseline: this.#learned.baseline ?? baseline,
+        measured: ({ edgeCases, replyForms, baseline }) => {
+          this.#measured = {
+            edgeCases: this.#measured.edgeCases ?? edgeCases,
+            replyForms: this.#measured.replyForms ?? replyForms,
+            baseline: this.#measured.baseline ?? baseline,
           };
         },
       },

@@ -195,8 +195,8 @@ async function adaptWalks(
   if (test === null) return { rate };
 
   let failover = undefined as Failover | undefined;
-  const learned: RunObserver["learned"] = (facts) => (failover ??= facts.failover);
-  const ended = await runner.evaluate({ test, kept, isOneOfMany: true, observer: { learned } });
+  const measured: RunObserver["measured"] = (facts) => (failover ??= facts.failover);
+  const ended = await runner.evaluate({ test, kept, isOneOfMany: true, observer: { measured } });
   const text = ended?.result?.violations[0]?.title;
   const violated =
     text === undefined

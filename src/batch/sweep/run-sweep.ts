@@ -106,7 +106,7 @@ export async function runPlannedSweep(plan: PlannedSweep, controls: SweepControl
             ...resolved.test,
             expectedChecks: open.length > 0 ? open : resolved.test.expectedChecks,
           };
-          const { lateness, waiting, trialEnded } = given.observer!;
+          const { eventLoopLag, waiting, trialEnded } = given.observer!;
           const warning = (text: string): void =>
             observer.warning(settings.length > 1 ? `${setting.name}: ${text}` : text);
           return runner.run(
@@ -122,7 +122,7 @@ export async function runPlannedSweep(plan: PlannedSweep, controls: SweepControl
                 ...(isAlone && observer),
                 violation: undefined,
                 warning,
-                lateness,
+                eventLoopLag,
                 waiting,
                 trialEnded,
               },

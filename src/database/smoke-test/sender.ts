@@ -157,7 +157,7 @@ export class Sender {
       {
         what: `${request.node} to answer a ${request.f} of the smoke test`,
         describe: () => countMissing(1, [request.node]),
-        patienceMs: () => timeoutMs,
+        timeoutMs: () => timeoutMs,
       },
     );
 

@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { withOptions } from "../../config/options.js";
 import { requireResolved } from "../../config/resolve-test.js";
-import type { Learned, RunObserver } from "../../core/observer.js";
+import type { Measurements, RunObserver } from "../../core/observer.js";
 import type { TestSource } from "../../core/resolved-test.js";
 import { runResolvedTest } from "../../harness/run-test.js";
 import { MEASUREMENT } from "../../plan/named-trials.js";
@@ -26,16 +26,16 @@ export async function measureFailoverOf(
 ): Promise<number | null | undefined> {
   const resolved = requireResolved(withOptions(loaded, { trials: [MEASUREMENT] }));
   const out = mkdtempSync(join(tmpdir(), "kvtest-failover-"));
-  const measured = new AbortController();
+  const done = new AbortController();
   let ms: number | null | undefined;
 
-  const learned = ({ failover }: Learned): void => {
+  const measured = ({ failover }: Measurements): void => {
     if (failover === undefined) return;
     ms =
       failover.state !== "known"
         ? null
         : PRECISION_MS * (1 + Math.floor(failover.ms / PRECISION_MS));
-    measured.abort();
+    done.abort();
   };
 
   // A second signal ends the process at once.
@@ -44,8 +44,8 @@ export async function measureFailoverOf(
   try {
     await runResolvedTest(resolved, {
       out,
-      signal: AbortSignal.any([signal, measured.signal]),
-      observer: { ...observer, learned },
+      signal: AbortSignal.any([signal, done.signal]),
+      observer: { ...observer, measured },
     });
     return ms;
   } finally {

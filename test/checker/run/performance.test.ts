@@ -5,7 +5,7 @@ import { quantile, sortNumbers } from "../../../checker/quantile.js";
 import { checkPerformance, measurePerformance } from "../../../checker/run/performance.js";
 import {
   describeAvailability,
-  describeLateness,
+  describeLag,
   describeUnsent,
   formatLatency,
   summarizeAvailability,
@@ -350,12 +350,12 @@ test("a wait that the machine explains is no outage, and gets a warning", () => 
     [[1000, 0, 90]],
   );
   expect(measurePerformance(run).write?.longestOutageMs).toBe(900);
-  expect(describeLateness(measurePerformance(run))).toBe("");
+  expect(describeLag(measurePerformance(run))).toBe("");
   const late = { ...run.run![0]!, f: "late", time: 1900e6, value: { ms: 800 } };
   const busy = measurePerformance({ ...run, run: [...run.run!, late] });
   expect(busy.write).toMatchObject({ availability: 1, longestOutageMs: 0 });
   expect(describeUnsent(busy)).toMatch(/^90 operations /);
-  expect(describeLateness(busy)).toMatchInlineSnapshot(
+  expect(describeLag(busy)).toMatchInlineSnapshot(
     `"This machine was too busy to run kvtest for 800 ms, which adds to the latencies. Lower --rate, or stop other programs."`,
   );
 });
@@ -364,7 +364,7 @@ test("a delay of kvtest that can change no figure gets no warning", () => {
   const run = recorded(steady(0, 3000), []);
   const warn = (firedMs: number, ms: number): string => {
     const late = { ...run.run![0]!, f: "late", time: firedMs * 1e6, value: { ms } };
-    return describeLateness(measurePerformance({ ...run, run: [...run.run!, late] }));
+    return describeLag(measurePerformance({ ...run, run: [...run.run!, late] }));
   };
   expect(warn(2000, 200)).not.toBe("");
   expect(warn(2000, 20)).toBe("");

@@ -3,7 +3,7 @@
 import { setImmediate as turn } from "node:timers/promises";
 import { expect, test } from "vitest";
 import type { Run } from "../../src/run/run-context.js";
-import { watchLateness, workBetweenTrials } from "../../src/run/watches.js";
+import { watchLag, workBetweenTrials } from "../../src/run/watches.js";
 
 /** Each step takes 250 ms, after which the timer fires. Returns the recorded delays. */
 async function recordStalls(...steps: ((run: Run, advance: () => void) => void)[]) {
@@ -18,11 +18,11 @@ async function recordStalls(...steps: ((run: Run, advance: () => void) => void)[
   const run = {
     time: { nowMs: () => nowMs, after },
     history: { record: (_: string, { ms }: { ms: number }) => stalls.push(ms) },
-    observer: { lateness: () => {} },
+    observer: { eventLoopLag: () => {} },
     tracker: { ownWorkMs: 0 },
   } as unknown as Run;
 
-  watchLateness(run, new AbortController().signal);
+  watchLag(run, new AbortController().signal);
   for (const step of steps) {
     step(run, () => (nowMs += 250));
     fire();
