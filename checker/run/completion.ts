@@ -185,15 +185,15 @@ export function checkRecovery(history: History, record: RunRecord): CheckResult<
   const whose = isUserLimit
     ? "That is the limit of"
     : "That is the default limit. To allow more time, set";
-  const because = `${what}. It did before. ${describeRestart(record)}${whose} --recovery-timeout.`;
+  const because = `${what}. It did before. ${whose} --recovery-timeout.${describeRestart(record)}`;
   return { ...verdict, status: "invalid", because, witness: [failed?.invoked ?? index] };
 }
 
 function describeRestart({ restarted }: RunRecord): string {
   if (restarted === undefined) return "";
   return restarted.serves
-    ? "After a restart of all nodes, reads and writes succeeded again. "
-    : `A restart of all nodes did not help within ${(restarted.waitedMs / 1000).toFixed(0)} s. `;
+    ? " After a restart of all nodes, reads and writes succeeded again."
+    : ` A restart of all nodes did not help within ${(restarted.waitedMs / 1000).toFixed(0)} s.`;
 }
 
 /** Whether an operation that ended between these two events shows this service. */
