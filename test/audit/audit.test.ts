@@ -8,7 +8,7 @@ import { type Output, produceOutput } from "./output.js";
 import { PLAIN, type Scenario, WALKS } from "./scenario.js";
 import { observeRun, type Truth } from "./truth.js";
 
-test("kvtest says nothing false about a few simulated runs and their twins", async () => {
+longTest("kvtest says nothing false about a few simulated runs and their twins", async () => {
   const tallies = await auditRuns({ runs: Math.max(2, rounds(6)), twins: 1, seed: 2 });
 
   expect(tallies.filter(({ wrong }) => wrong > 0)).toEqual([]);

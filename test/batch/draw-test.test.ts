@@ -159,7 +159,7 @@ longTest("a workload is not drawn if the isolation level permits what it finds",
   expect(workloads).not.toContain("bank");
 });
 
-test.each([
+longTest.each([
   [await defineStore({ promises: { underFaults: false } }), { nemesis: "kill" }],
   [await defineStore({ campaign: { set: { cache: [1] } } }), {}],
   [REFERENCE_SOURCE, { workload: "bank", "set workload.keys": "3" }],

@@ -767,7 +767,7 @@ const LARGE = {
   timeLimit: undefined,
 };
 
-test.each([4096, 65_535])(
+longTest.each([4096, 65_535])(
   "a walk about data finds a follower that keeps %i characters",
   async (length) => {
     const follower: Follower = (data, request) =>

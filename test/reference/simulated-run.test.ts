@@ -27,7 +27,7 @@ describe("the workload scan", () => {
   const simulateScans = (flags: object) =>
     simulateFlags({ workload: "scan", timeLimit: "2", seed: "1", ...flags });
 
-  oneIn(7).each([
+  longTest.each([
     { set: { isolation: "serializable" } },
     { set: { isolation: "repeatable-read" } },
     { set: { isolation: "snapshot-isolation" } },
@@ -53,8 +53,9 @@ describe("the workload scan", () => {
 });
 
 describe("a simulated run", () => {
-  for (const mode of ["leader", "sequencer", "abd", "raft"]) {
-    test(`of mode ${mode} is valid under partition,kill,pause`, async () => {
+  oneIn(4).each(["abd", "leader", "sequencer", "raft"])(
+    "of mode %s is valid under partition,kill,pause",
+    async (mode) => {
       let effective = 0;
       for (let seed = 1; seed <= rounds(2); seed++) {
         const run = await simulateFlags({
@@ -72,8 +73,8 @@ describe("a simulated run", () => {
         if (verdictOf(run, "tested") === "valid") effective++;
       }
       expect(effective).toBeGreaterThan(0);
-    });
-  }
+    },
+  );
 
   for (const [what, checkName, flags] of [
     [

@@ -158,7 +158,7 @@ test("a store that only the workload swamps gets less load, and then its faults"
   expect(verdict).toMatch(/^valid.* 300 /);
 });
 
-test("a store that is only far away keeps its load", async () => {
+longTest("a store that is only far away keeps its load", async () => {
   const { record } = await runStore((_op, _node, send, time) => sleep(200, time).then(send));
   expect([record.baseline?.rate, record.load?.rate]).toEqual([null, 200]);
 });

@@ -156,7 +156,7 @@ test("a library is not accused of a lock that ran out while kvtest stalled", asy
   expect(await runLibrary(slow, options, { stall: [5000, 8000] })).toMatch(/^valid/);
 });
 
-test("a library that gives up every lock at once does not pass", async () => {
+longTest("a library that gives up every lock at once does not pass", async () => {
   const open = createLockLibrary();
   const timid = (library: Library): DatabaseClient => ({
     withLock: (name, work, options) => {

@@ -49,7 +49,7 @@ function createLogs(losesOldLog: boolean) {
   });
 }
 
-test("a correct log keeps its messages in every trial", async () => {
+longTest("a correct log keeps its messages in every trial", async () => {
   const { column, verdict } = await run(createLogs(false), "log");
   expect([verdict.status, ...column("lost writes")], verdict.because).toEqual([
     "valid",

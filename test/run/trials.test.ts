@@ -234,7 +234,7 @@ longTest(
   },
 );
 
-test.each([
+longTest.each([
   ["one key is deleted and one", "0.1", [true, false]],
   ["of a store without deletes, one key is", "0", [false]],
 ])(

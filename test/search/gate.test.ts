@@ -36,25 +36,31 @@ longTest("a correct store passes, with a record of a whole trial of each mix", a
   );
 });
 
-test("a test that names only what it expects is a search, and finds a deposed leader that answers", async () => {
-  const { exitCode, output } = await runGate(
-    `run: { simulate: true, mode: raft, nodes: 3, set: bug=raft-no-read-index }
+longTest(
+  "a test that names only what it expects is a search, and finds a deposed leader that answers",
+  async () => {
+    const { exitCode, output } = await runGate(
+      `run: { simulate: true, mode: raft, nodes: 3, set: bug=raft-no-read-index }
 tests: [{ name: x, expect: [linearizable] }]`,
-    "--fail-fast",
-  );
+      "--fail-fast",
+    );
 
-  expect(exitCode, output).toBe(1);
-  expect(output).toMatch(/1\. Reads returned old values[^]*reproduce: npx kvtest run --like /);
-});
+    expect(exitCode, output).toBe(1);
+    expect(output).toMatch(/1\. Reads returned old values[^]*reproduce: npx kvtest run --like /);
+  },
+);
 
-test("the other workloads of a test are searched too, and pass on a correct store", async () => {
-  const { exitCode, output, trials } = await runGate(
-    "run: { simulate: true, mode: leader, nodes: 3, workload: list-append, nemesis: partition, trials: [usual, busy] }",
-  );
+longTest(
+  "the other workloads of a test are searched too, and pass on a correct store",
+  async () => {
+    const { exitCode, output, trials } = await runGate(
+      "run: { simulate: true, mode: leader, nodes: 3, workload: list-append, nemesis: partition, trials: [usual, busy] }",
+    );
 
-  expect(exitCode, output).toBe(0);
-  expect(trials.flatMap(({ effects }) => effects)).toContain("partition");
-});
+    expect(exitCode, output).toBe(0);
+    expect(trials.flatMap(({ effects }) => effects)).toContain("partition");
+  },
+);
 
 async function describeTests(suite: string) {
   const { tests } = await loadSuite(project(suite), 1);
