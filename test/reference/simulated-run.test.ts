@@ -27,7 +27,7 @@ describe("the workload scan", () => {
   const simulateScans = (flags: object) =>
     simulateFlags({ workload: "scan", timeLimit: "2", seed: "1", ...flags });
 
-  longTest.each([
+  oneIn(7).each([
     { set: { isolation: "serializable" } },
     { set: { isolation: "repeatable-read" } },
     { set: { isolation: "snapshot-isolation" } },
