@@ -30,10 +30,22 @@ const PURE_TESTS = [
   "test/reference/server/{protocol,quorum}/**/*.test.ts",
 ];
 
-/** These files search for planted bugs or estimate a probability. `npm test` leaves them out. */
-const SEARCHES = [
-  "test/batch/{lucky-reruns,planted}.test.ts",
-  "test/reference/server/hunt/bugs.test.ts",
+/**
+ * Nearly every test of these files simulates whole runs, searches for planted bugs or estimates a
+ * probability. `npm test` leaves them to the system tests.
+ */
+const LONG_FILES = [
+  "test/audit/*.test.ts",
+  "test/batch/{draw-test,lucky-reruns,planted}.test.ts",
+  "test/database/smoke-test.test.ts",
+  "test/nemesis/ineffective-faults.test.ts",
+  "test/reference/simulated-run.test.ts",
+  "test/reference/server/{conformance,hunt/bugs,protocol/isolation}.test.ts",
+  "test/reference/server/protocol/{quorum-change,quorum-parts,raft-invariants}.test.ts",
+  "test/report/recount.test.ts",
+  "test/run/{answers,baseline,idle-partitions,leases,measurements,old-keys}.test.ts",
+  "test/run/{read-back-services,recovery,trials}.test.ts",
+  "test/workload/transactions.test.ts",
 ];
 
 /**
@@ -109,7 +121,7 @@ const UNIT: TestUserConfig = {
         ...COMPUTING_OPTIONS,
         name: "unit",
         include: ["test/**/*.test.ts"],
-        exclude: [...defaultExclude, ...(hasAllTests ? [] : SEARCHES)],
+        exclude: [...defaultExclude, ...(hasAllTests ? [] : LONG_FILES)],
         execArgv: [...SHARED_OPTIONS.execArgv, NO_INLINING],
       },
     },
@@ -124,7 +136,7 @@ const includeAllTests = (rounds: string) => ({
   test: {
     ...COMPUTING_OPTIONS,
     name: "all tests",
-    include: [...SAMPLED, ...SEARCHES],
+    include: [...SAMPLED, ...LONG_FILES],
     env: { ...COMPUTING_OPTIONS.env, ROUNDS: rounds },
   },
 });
