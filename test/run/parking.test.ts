@@ -1,7 +1,7 @@
 /** What becomes of a cluster that stops serving. The store runs in virtual time. */
 
 import { once } from "node:events";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Json } from "../../checker/base/json.js";
 import type { Trial } from "../../src/core/trial.js";
