@@ -187,6 +187,20 @@ const isReader = ({ serving, baseline }: Run, node: string): boolean =>
   serving.includes(node) &&
   baseline.services.some((service) => service.node === node && service.kind === "read");
 
+/** The nodes that serve reads of clients, and those that must converge because they answer one now. */
+async function listReaders(run: Run): Promise<readonly string[]> {
+  const { test, clients, prober } = run;
+  const mayAskOthers =
+    test.convergesIfReadable === true && clients.replicas === null && findDump(run) === undefined;
+  const answers = async (node: string): Promise<boolean> =>
+    mayAskOthers && (await prober?.send("read", node, "direct", PROBE_PREFIX))?.type === "ok";
+
+  const canRead = await Promise.all(
+    test.nodes.map(async (node) => isReader(run, node) || answers(node)),
+  );
+  return test.nodes.filter((_, i) => canRead[i]);
+}
+
 /** Waits until new keys that are written through each node show at all nodes, of either version. */
 async function awaitMixedService(run: Run, untested: Remark[]): Promise<string | null> {
   const { changes, system, database, clients, prober, test, history, baseline } = run;
@@ -204,13 +218,14 @@ async function awaitMixedService(run: Run, untested: Remark[]): Promise<string |
   if (new Set(system.targets.map((target) => target.startedVersion?.())).size < 2) return null;
 
   const dump = clients.replicas === null ? findDump(run) : undefined;
-  const witnesses = test.nodes.filter((node) => isReader(run, node) || dump !== undefined);
+  const readers = await listReaders(run);
+  const witnesses = dump === undefined ? readers : test.nodes;
   if (prober === null || !nodes.every((node) => witnesses.includes(node))) {
     return skip("kvtest cannot ask each node for a key; add a `dump`");
   }
 
   const explainUnseen = async (node: string, key: string): Promise<readonly string[]> => {
-    const isRead = isReader(run, node);
+    const isRead = readers.includes(node);
     const { type, value, siblings, error } = await (isRead
       ? prober.send("read", node, "direct", key)
       : dump!(node));

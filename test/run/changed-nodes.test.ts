@@ -146,9 +146,23 @@ longTest("a store in memory is not accused if all its nodes must be upgraded at 
   expect((await runMirror({ isInMemory: true }, fields, UPGRADE)).verdict.status).toBe("unknown");
 });
 
+longTest.each([true, false])(
+  "a node without clients that answers reads must get the writes of the other version (%s)",
+  async (getsThem) => {
+    const { verdict } = await runMirror(
+      { hasDump: false, dropsMixed: () => !getsThem },
+      { ...PREVIOUS, clientNodes: ["n3"] },
+      { ...UPGRADE, expect: undefined, rate: "10", recoveryTimeout: "3s" },
+    );
+    const { reasons } = findDetails(verdict.verdicts, "completed")!;
+    expect(reasons.join().includes("did not serve beside the other version")).toBe(!getsThem);
+    expect(verdict.status === "valid").toBe(getsThem);
+  },
+);
+
 longTest("a pass says so if kvtest cannot ask an upgraded node", async () => {
   const fields = { ...PREVIOUS, clientNodes: ["n3"] };
-  const { verdict } = await runMirror({ hasDump: false }, fields, UPGRADE);
+  const { verdict } = await runMirror({ hasDump: false, onlyReader: "n3" }, fields, UPGRADE);
   expect(findDetails(verdict.verdicts, "completed")?.untested).toContainEqual(
     expect.objectContaining({ what: ["service by nodes of both versions"] }),
   );

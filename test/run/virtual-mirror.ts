@@ -10,6 +10,8 @@ import type { GivenOptions } from "../../src/option.js";
 import { runService } from "./virtual-service.js";
 
 export interface Mirror {
+  /** The only node that answers reads. Default: all do. */
+  readonly onlyReader: string;
   /** How long after its start a node copies the data of the others. Null: never. Default: at once. */
   readonly repairMs: number | null;
   /** Default: true. */
@@ -123,6 +125,7 @@ export async function runMirror(mirror: Partial<Mirror>, fields: object, options
           return work();
         });
       const read = (key: string): Json => {
+        if (name !== (mirror.onlyReader ?? name)) throw new Error("ask another node");
         const value = node.entries.get(key)?.value ?? null;
         if (value === null || emptied.size < readsStaleAfter || key.includes("probe")) return value;
         readsStaleAfter = Infinity;
