@@ -93,7 +93,10 @@ async function probeEachNode(run: Run, kind: "read" | "write"): Promise<readonly
  * whole wait, so reads that work right after the probes are recorded as such a hang.
  */
 export async function tryReadsAndWrites(run: Run, hasNoWrites = false): Promise<string> {
+  const { succeeded } = run.tracker;
+  const atFirst = succeeded.operations;
   const reads = await probeEachNode(run, "read");
+  const wasStuck = succeeded.operations === atFirst;
   const writes = await probeEachNode(run, "write");
   if (reads.length === 0 || writes.length > 0) {
     const areReadsServed = reads.length === 0 && writes.length > 0 && canProbe(run, "read");
@@ -103,12 +106,14 @@ export async function tryReadsAndWrites(run: Run, hasNoWrites = false): Promise<
   }
 
   const stillLost = await probeEachNode(run, "read");
-  if (stillLost.length > 0) return `${describeFailures(stillLost)}, although writes succeed`;
-  if (hasNoWrites && !run.signal.aborted) {
+  // The clients may be served first, and reads may hang again before the probes arrive.
+  const hasResumed = stillLost.length < reads.length || succeeded.operations > atFirst;
+  if (hasNoWrites && wasStuck && hasResumed && !run.signal.aborted) {
     const waitedMs = findParkingMs(run);
     run.history.record("unrecovered", { lost: reads, waitedMs, endedByWrite: true });
+    return "";
   }
-  return "";
+  return stillLost.length === 0 ? "" : `${describeFailures(stillLost)}, although writes succeed`;
 }
 
 /**
