@@ -30,12 +30,12 @@ test("the list has every workload", () => {
   expect(new Set(CHECKED.map(([workload]) => workload))).toEqual(new Set(WORKLOADS.keys()));
 });
 
-oneIn(8).each([...WORKLOADS.keys()])("%s passes on a store that never lies", async (workload) => {
+oneIn(4).each([...WORKLOADS.keys()])("%s passes on a store that never lies", async (workload) => {
   const { status, because } = await judge(workload, null);
   expect(status, because).toBe("valid");
 });
 
-oneIn(18).each(CHECKED)("%s catches a store that lies only in: %s", async (workload, answer) => {
+oneIn(9).each(CHECKED)("%s catches a store that lies only in: %s", async (workload, answer) => {
   const { verdicts, expectedChecks, because } = await judge(workload, answer);
   const refuted = verdicts.filter(
     ({ checker, status, role }) =>

@@ -4,7 +4,7 @@ import { expect } from "vitest";
 import type { Trial } from "../../src/core/trial.js";
 import { type DatabaseClient, DefiniteError } from "../../src/database/database-client.js";
 import { wait } from "../../src/plan/cast.js";
-import { longTest, oneIn } from "../support/long-tests.js";
+import { longTest } from "../support/long-tests.js";
 import { createLyingStore } from "./lying-store.js";
 import { type Library, runService } from "./virtual-service.js";
 
@@ -57,7 +57,7 @@ const KINDS = [
   ["lock", "renew", "renew"],
 ];
 
-oneIn(6).each(KINDS)(
+longTest.each(KINDS)(
   "%s: a store that stops serving %s is invalid, after twenty failovers",
   async (workload, kind, name) => {
     const { summary, notes } = await judge(workload, (f, seconds) => f === kind && seconds > 4);
