@@ -35,7 +35,7 @@ export type FaultyDisk = Required<Pick<Target, "setDisk" | "diskHits">>;
  * strace cannot see the file of an `io_submit`, so that counts as a sync: databases use it to write
  * past the page cache.
  */
-const CALLS = {
+export const CALLS = {
   read: "read,readv,pread64,preadv,?preadv2",
   write: "write,writev,pwrite64,pwritev,?pwritev2",
   fsync: "fsync,fdatasync,?sync_file_range,msync,io_submit",
@@ -56,13 +56,17 @@ const ERRORS = { full: "ENOSPC", "read-only": "EROFS", errors: "EIO" } as const;
 /** The largest number that strace accepts in `when`. */
 const STEP_MAX = 65_535;
 
+/** The action with which strace holds a call before the kernel sees it. */
+export const formatDelay = (delayMs: number): string =>
+  `delay_enter=${Math.max(1, Math.round(1000 * delayMs))}`;
+
 function planInjection(failure: DiskFailure): Injection {
   if (failure.kind === "slow") {
     const { on, delayMs } = failure;
     // The arguments of a call are printed when it begins to be held.
     return {
       on,
-      action: `delay_enter=${Math.max(1, Math.round(1000 * delayMs))}`,
+      action: formatDelay(delayMs),
       hit: /\w\(0x/g,
       delayMs,
     };

@@ -13,7 +13,14 @@ import { formatCount } from "../../checker/base/text.js";
 import type { DamageResult, ProcessId } from "../system.js";
 import { REAL_TIME } from "../time.js";
 import { poll } from "../timeout.js";
-import { DETACH_MAX_MS, isUntraced, listThreads, STRACE } from "./faulty-disk.js";
+import {
+  CALLS,
+  DETACH_MAX_MS,
+  formatDelay,
+  isUntraced,
+  listThreads,
+  STRACE,
+} from "./faulty-disk.js";
 import { attempt } from "./file-boundary.js";
 import {
   type DroppedWrites,
@@ -49,20 +56,35 @@ const RING_CALLS = ["io_uring_setup", "io_uring_enter"];
 const PF_IO_WORKER = 0x10;
 const USES_RING = "kvtest cannot follow syncs through io_uring";
 
+/** strace prints the name of a call when it begins to hold it. */
+const BEGUN_SYNC = new RegExp(
+  `\\b(${CALLS.fsync.replaceAll("?", "").replaceAll(",", "|")})\\(`,
+  "g",
+);
+
 /** The longest wait for strace to attach, for a moment between two writes, and for the end of strace. */
 const STRACE_WAIT_MS = 2000;
+
+/** A process can have only one tracer, so the watch also does the work of a disk whose syncs are slow. */
+export interface SlowSyncs {
+  /** How long each sync is held before the kernel sees it. */
+  readonly delayMs: number;
+  readonly onHeld: (count: number) => void;
+}
 
 /** Begins to watch the program whose files are below `folder`, which is a path without links. */
 export async function watchSyncs(
   folder: string,
   listProcesses: () => Promise<readonly ProcessId[]>,
+  slow?: SlowSyncs,
 ): Promise<SyncWatch> {
   let processes = await listProcesses();
   const calls = [...FOLLOWED_CALLS, ...RING_CALLS].map((name) => `?${name}`).join();
   const pids = processes.flatMap(({ pid }) => ["-p", String(pid)]);
+  const holds = slow ? ["-e", `inject=${CALLS.fsync}:${formatDelay(slow.delayMs)}`] : [];
   const strace = startDetached(
     "setpriv",
-    [...STRACE, ...TRACE_FORMAT, "-e", "signal=none", "-e", `trace=${calls}`, ...pids],
+    [...STRACE, ...TRACE_FORMAT, "-e", "signal=none", "-e", `trace=${calls}`, ...holds, ...pids],
     { stdio: ["ignore", "ignore", "pipe"], forceKillAfterDelay: DETACH_MAX_MS },
   );
 
@@ -78,7 +100,9 @@ export async function watchSyncs(
   const queue: TracedCall[] = [];
   let followed: FollowedFolder | null = null;
   strace.stderr.on("data", (chunk: Buffer) => {
-    for (const call of reader.read(chunk.toString("latin1"))) {
+    const text = chunk.toString("latin1");
+    slow?.onHeld(text.match(BEGUN_SYNC)?.length ?? 0);
+    for (const call of reader.read(text)) {
       if (RING_CALLS.includes(call.name) && hasRingThread(call.thread || processes[0]!.pid)) {
         giveUp(USES_RING);
       }

@@ -31,10 +31,16 @@ export class CallReader {
 
   /** Returns the calls that have ended, without those that have failed. */
   read(chunk: string): readonly TracedCall[] {
-    const lines = chunk.split("\n");
-    lines[0] = this.#partialLine + lines[0];
-    this.#partialLine = lines.pop()!;
-    return lines.flatMap((line) => this.#readLine(line));
+    const parts = chunk.split("\n");
+    const rest = parts.pop()!;
+    const calls = parts.flatMap((part) => {
+      const line = this.#partialLine + part;
+      const isInterrupted = line.endsWith(" has delayed wait data set already");
+      this.#partialLine = isInterrupted ? line.replace(KILLED_WHILE_HELD, "") : "";
+      return isInterrupted ? [] : this.#readLine(line);
+    });
+    this.#partialLine += rest;
+    return calls;
   }
 
   /** The calls that have begun and not ended. strace prints a call before the kernel sees it. */
@@ -71,6 +77,9 @@ export class CallReader {
 }
 
 const UNFINISHED = " <unfinished ...>";
+
+/** strace says this, even in the middle of a line, if a thread is killed while its call is held. */
+const KILLED_WHILE_HELD = /strace: \w+: pid \d+ has delayed wait data set already$/;
 
 function splitThread(line: string): { readonly thread: string; readonly text: string } {
   const [prefix = "", thread = ""] = /^\[pid +(\d+)\] /.exec(line) ?? [];

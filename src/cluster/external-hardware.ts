@@ -12,6 +12,7 @@ import { FILE_DAMAGES, listOwnFiles } from "../../nemesis/host/files.js";
 import {
   keepAll,
   type PowerCut,
+  type SlowSyncs,
   type SyncWatch,
   watchSyncs,
 } from "../../nemesis/host/sync-watch.js";
@@ -69,14 +70,16 @@ export async function openExternalHardware(
   };
 
   // Without a disk of its own, strace follows the syncs of the node while a trial asks for that. A
-  // process can have only one tracer, so a disk fault interrupts it.
+  // process can have only one tracer, so a disk fault interrupts it, unless it only slows the syncs.
   let isWatchWanted = false;
   let hasDiskFault = false;
+  let slowSyncs: SlowSyncs | undefined;
+  let heldSyncs = 0;
   let watch = Promise.resolve<SyncWatch | null>(null);
   const replaceWatch = async (isWanted: boolean): Promise<void> => {
     watch = watch.then(async (earlier) => {
       await earlier?.close();
-      return isWanted ? watchSyncs(dataDir, options.processes) : null;
+      return isWanted ? watchSyncs(dataDir, options.processes, slowSyncs) : null;
     });
     await watch;
   };
@@ -84,21 +87,30 @@ export async function openExternalHardware(
 
   const cutPower = async (): Promise<PowerCut> => {
     if (dataDisk !== null) return { description: await dataDisk.cutPower(release) };
+
+    // The end of a disk fault must not close the watch while it drops writes.
+    const current = watch;
+    const cut = current.then((one) => one?.cutPower());
+    watch = Promise.allSettled([cut]).then(() => current);
     return (
-      (await watch)?.cutPower() ??
-      keepAll("without root, a disk fault keeps kvtest from following the syncs")
+      (await cut) ?? keepAll("without root, a disk fault keeps kvtest from following the syncs")
     );
   };
 
   return {
     faults: {
       ...clock?.faults,
-      ...disk,
+      diskHits: async (kind) => (await disk.diskHits(kind)) + (kind === "slow" ? heldSyncs : 0),
       async setDisk(failure) {
         hasDiskFault = true;
         await renewWatch();
-        await disk.setDisk(failure);
-        hasDiskFault = failure !== null;
+
+        const isForWatch = isWatchWanted && failure?.kind === "slow" && failure.on === "fsync";
+        slowSyncs = isForWatch
+          ? { delayMs: failure.delayMs, onHeld: (count) => (heldSyncs += count) }
+          : undefined;
+        await disk.setDisk(isForWatch ? null : failure);
+        hasDiskFault = failure !== null && !isForWatch;
         await renewWatch();
       },
       async watchSyncs() {

@@ -7,7 +7,7 @@ import { execa } from "execa";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { readProcessId } from "../../../nemesis/host/processes.js";
-import { watchSyncs } from "../../../nemesis/host/sync-watch.js";
+import { type SlowSyncs, watchSyncs } from "../../../nemesis/host/sync-watch.js";
 import { freshDir } from "../../cli/kvtest.js";
 import { chooseSeed, rounds } from "../../support/rounds.js";
 
@@ -15,7 +15,11 @@ import { chooseSeed, rounds } from "../../support/rounds.js";
  * Runs two pieces of Python in a folder whose file "log" has the text "old". The watch begins between
  * them, and the power fails after the second.
  */
-async function cutPowerAfter(before: string, during: string) {
+async function cutPowerAfter(
+  before: string,
+  during: string,
+  { slow, beforeKill }: { slow?: SlowSyncs; beforeKill?: () => Promise<void> } = {},
+) {
   const cwd = realpathSync(freshDir());
   writeFileSync(join(cwd, "log"), "old");
   const script = ["import ctypes, mmap, os, threading", before, 'input(".")', during, 'input(".")'];
@@ -27,10 +31,11 @@ async function cutPowerAfter(before: string, during: string) {
 
   await awaitPrompt();
   const id = await readProcessId(program.pid!);
-  const watch = await watchSyncs(cwd, async () => [id!]);
+  const watch = await watchSyncs(cwd, async () => [id!], slow);
   try {
     program.stdin.write("\n");
     await awaitPrompt();
+    await beforeKill?.();
     program.kill("SIGKILL");
     await program;
 
@@ -151,6 +156,18 @@ while os.path.getsize("log") <= atMost + 1: pass`;
   expect(untested).toEqual([]);
   expect(files["log"]!.length).toBeGreaterThanOrEqual(synced!);
   expect(files["log"]!.length).toBeLessThanOrEqual(atMost!);
+});
+
+test("a slow sync counts once it has returned, and not while it is held", async () => {
+  let held = 0;
+  const slow = { delayMs: 1000, onHeld: (count: number) => (held += count) };
+  const during = `${WRITE}; os.fsync(f); os.write(f, b"er"); threading.Thread(target=os.fsync, args=[f]).start()`;
+
+  const { files, untested } = await cutPowerAfter(OPEN, during, {
+    slow,
+    beforeKill: () => expect.poll(() => held, { interval: 1, timeout: 60_000 }).toBe(2),
+  });
+  expect({ files, untested }).toEqual({ files: { log: "new" }, untested: [] });
 });
 
 test("a power failure of a program that has written nothing is idle", async () => {
