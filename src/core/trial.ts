@@ -200,7 +200,12 @@ const waits = [
   }),
   // Every probe key is served, emptied and upgraded nodes are back, and the roles have their nodes.
   // The trial ends here if that does not happen, or if keys stayed blocked earlier in the trial.
-  z.strictObject({ kind: z.literal("await-recovery"), ...waitFields }),
+  z.strictObject({
+    kind: z.literal("await-recovery"),
+    ...waitFields,
+    /** Until the next recovery, this node and the leader exchange their parts, if a leader is found. */
+    leader: z.string().exactOptional(),
+  }),
 ] as const;
 
 /** Whether the action only lets time pass, while the clients go on as they are. */

@@ -27,6 +27,7 @@ interface Lists {
   readonly away: readonly Exclude<Group, "none" | "all">[];
   readonly lagMs: readonly number[];
   readonly isBusy: readonly boolean[];
+  readonly hasSlowSyncs: readonly boolean[];
   readonly restarts: readonly Group[];
   readonly restartAs: readonly NonNullable<Step["restartAs"]>[];
   readonly hasAction: readonly boolean[];
@@ -85,6 +86,7 @@ const USUAL: Lists = {
   away: ["one", "minority"],
   lagMs: [15, 30, 60, 120, 170, 240],
   isBusy: [false],
+  hasSlowSyncs: [false],
   // A start costs as much processor time as several steps without one.
   restarts: [...times(12, "none" as const), "one", "one", "all but one", "all"],
   restartAs: ["restart", "power failure", "power failure", "graceful restart"],
@@ -104,6 +106,13 @@ const PLAIN: Partial<Lists> = { restarts: ["none"], latency: [0], until: ["write
 const ABSENCE: Partial<Lists> = { ...PLAIN, way: ["cut off", "cut off", "killed"] };
 /** What only memory holds, or only the files, shows after a restart. */
 const RESTART_ALL: Partial<Lists> = { ...PLAIN, way: ["up"], restarts: ["all"] };
+const POWER_OF_ALL: Partial<Lists> = {
+  ...RESTART_ALL,
+  hasSlowSyncs: [true],
+  restartAs: ["power failure"],
+  absentWrites: [0],
+  reads: [0],
+};
 const READ_BACK: Partial<Lists> = { ...PLAIN, way: ["up"], until: ["read-back"] };
 const BUSY: Partial<Lists> = {
   isBusy: [true],
@@ -235,17 +244,12 @@ export const MIXES = {
     isSwarm: true,
     effects: () => [SLOW_DISK],
   },
-  // Syncs that come after the acknowledgement. A node that stays up would make up for the others, and
-  // a timer may sync just in time, so all nodes lose power again and again.
+  // Syncs that come after the acknowledgement. They are held until all nodes lose power. A leader that
+  // does nothing else during a sync would hide that, so every other step spares it, and then cuts it off.
   power: {
     share: 0.5,
     isAllowed: ({ faults }) => faults.includes(POWER_FAILURE),
-    steps: times(6, {
-      ...RESTART_ALL,
-      restartAs: ["power failure"],
-      absentWrites: [0],
-      reads: [0],
-    }),
+    steps: times(3, [{ ...POWER_OF_ALL, way: ["cut off"] as const }, POWER_OF_ALL]).flat(),
     effects: () => [POWER_FAILURE],
   },
   // What an action or an upgrade has done to the files shows only after a restart.
@@ -337,6 +341,7 @@ function restrict(lists: Lists, input: PlanInput, allowed: Allowed): Lists {
         group === "none" || (restartAs.length > 0 && (allowed.hasFiles || group === "one")),
     ),
     restartAs,
+    hasSlowSyncs: allowed.faults.includes(SLOW_DISK) ? lists.hasSlowSyncs : [],
     latency: lists.latency.filter((share) => share === 0 || allowed.faults.includes("delay")),
     until: lists.until.filter(allowsEnd),
   };
@@ -478,6 +483,7 @@ function drawStep(lists: Lists, context: StepContext): Step {
     present: nodes.length === 1 ? nodes : ordered.slice(away.length),
     lagMs: way === "lagging" ? draw("lagMs", 0) : undefined,
     isBusy: draw("isBusy", false),
+    hasSlowSyncs: draw("hasSlowSyncs", false),
     restarts: restarted.slice(0, sizes[draw("restarts", "none")]).toSorted(),
     restartAs: draw("restartAs", "restart"),
     action: action || undefined,

@@ -69,6 +69,11 @@ export interface Step extends Sides {
   readonly lagMs?: number;
   /** Whether clients compete, so that the step begins right after an acknowledgement. Default: no. */
   readonly isBusy?: boolean;
+  /**
+   * Whether syncs are slow from before a write until the restart. If the step takes a node away, the
+   * leader has its part, and only the present nodes are slow. Default: no.
+   */
+  readonly hasSlowSyncs?: boolean;
   /** The nodes that are killed and started again when the step begins. */
   readonly restarts: readonly string[];
   /** What happens to them. Default: "restart". */
@@ -109,7 +114,9 @@ function formatStep(step: Step): string {
   const count = COUNTED_ENDS.some((end) => end === until) ? `${messages} ` : "";
   const clauses = [
     `${away.join(" ")} ${way}${step.lagMs ? ` by ${step.lagMs}ms` : ""}`,
-    step.isBusy && "under load",
+    step.isBusy
+      ? "under load"
+      : step.hasSlowSyncs && `${way === "up" ? "" : "as leader "}after slow syncs`,
     restarts.length > 0 && `${step.restartAs ?? "restart"} ${restarts.join(" ")}`,
     step.action && `${step.action.name} on ${step.action.node} ${step.action.when} that`,
     Object.entries(LATENCIES).find(([, share]) => share === latency)?.[0],
@@ -128,7 +135,7 @@ const STEP = new RegExp(
   [
     `^(?<away>[^,]+?) (?<way>${WAY_NAMES.join("|")})`,
     "((?<=lagging) by (?<lag>[1-9]\\d{0,4})ms|(?<!lagging))",
-    "(?<busy>, under load)?",
+    "((?<busy>, under load)|(?<syncs>, ((?<= up, )|(?<! up, )as leader )after slow syncs))?",
     `(, (?<restartAs>${RESTART_NAMES.join("|")}) (?<restarts>[^,]+))?`,
     `(, (?<action>[\\w-]+) on (?<target>[^, ]+) (?<when>${MOMENTS.join("|")}) that)?`,
     `(, (?<latency>${Object.keys(LATENCIES).join("|")}))?`,
@@ -140,7 +147,7 @@ const STEP = new RegExp(
 );
 
 const STEP_FORM = [
-  '"NODES WAY[, under load][, RESTART NODES][, ACTION on NODE before|during|after that][, [very] slow links][, N writes to it], until END at NODES[, N reads]"',
+  '"NODES WAY[, under load|[as leader] after slow syncs][, RESTART NODES][, ACTION on NODE before|during|after that][, [very] slow links][, N writes to it], until END at NODES[, N reads]"',
   `WAY is one of: ${WAY_NAMES.join(", ").replace("lagging", "lagging by Nms")}`,
   `RESTART is one of: ${RESTART_NAMES.join(", ")}`,
   `END is one of: ${[...SERVED_ENDS, ...COUNTED_ENDS.map((end) => `N ${end}`)].join(", ")}`,
@@ -191,6 +198,7 @@ function parseStep(line: string, nodes: readonly string[]): Step | string {
     way: WAY_NAMES.find((name) => name === words["way"])!,
     lagMs: words["lag"] === undefined ? undefined : Number(words["lag"]),
     isBusy: words["busy"] !== undefined,
+    hasSlowSyncs: words["syncs"] !== undefined,
     latency: Object.entries(LATENCIES).find(([name]) => name === words["latency"])?.[1] ?? 0,
     absentWrites: Number(words["writes"] ?? 0),
     until: END_NAMES.find((name) => name === (words["served"] ?? words["counted"]))!,

@@ -69,8 +69,14 @@ const delay = (links: ReturnType<typeof listLinks>, latencyMs = 0): Fault => ({
   latencyMs,
 });
 
-/** How much longer each call of a slow disk takes. */
-const SLOW_DISK_MS = 100;
+/** How much longer each call takes. A sync must outlast an acknowledgement and a kill on a busy machine. */
+const SLOW_DISK_MS = { write: 100, fsync: 400 };
+
+const slowDisk = (who: readonly string[], on: keyof typeof SLOW_DISK_MS): Fault => ({
+  f: "disk",
+  who,
+  failure: { kind: "slow", on, delayMs: SLOW_DISK_MS[on] },
+});
 
 export const WAYS: Record<Step["way"], Way> = {
   "cut off": { faults: ({ away, present }) => [cutBetween(away, present)] },
@@ -112,9 +118,7 @@ export const WAYS: Record<Step["way"], Way> = {
   },
   // A slow disk stretches the moments between two calls, so that a crash can fall between them.
   "with slow disks": {
-    faults: ({ away }) => [
-      { f: "disk", who: away, failure: { kind: "slow", on: "write", delayMs: SLOW_DISK_MS } },
-    ],
+    faults: ({ away }) => [slowDisk(away, "write")],
     nodesMin: 1,
     comesFirst: true,
   },
@@ -407,12 +411,17 @@ function listActions(steps: readonly Step[], input: PlanInput, cast: Cast): read
       changeTo(faults, injectAfterWrite);
     } else {
       // A power failure drops only the latest writes, so a whole cluster acknowledges one just before.
-      const cutsPower = restart !== null && step.restartAs === "power failure" && step.way === "up";
-      if (cutsPower) {
+      const isWhole = step.way === "up" || who.length === nodes.length;
+      const cutsPower = restart !== null && step.restartAs === "power failure" && isWhole;
+      const leader = step.way === "up" ? undefined : away[0];
+      const slowSyncs = step.hasSlowSyncs ? [slowDisk(leader ? present : nodes, "fsync")] : [];
+      if (cutsPower || step.hasSlowSyncs) {
         recover();
-        actions.push(repeat("write-new", nodes, limitMs));
+        if (step.hasSlowSyncs && leader) actions.splice(-1, 1, { kind: "await-recovery", leader });
+        changeTo(slowSyncs);
+        actions.push(repeat("write-new", [...new Set([...away, ...present])], limitMs));
       }
-      if (restart !== null) changeTo([...faults, restart]);
+      if (restart !== null) changeTo([...slowSyncs, ...faults, restart]);
       // A pass needs a request during a fault, and the walk may have no other fault.
       if (cutsPower || (restart !== null && steps.every((one) => one.way === "up"))) {
         actions.push({ kind: "send", request: "read", to: who, count: 1, limitMs: toMs(ANSWERS) });

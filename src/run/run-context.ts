@@ -310,8 +310,8 @@ function describeRun(run: ConnectedRun, rate: number | null): RunStarted {
 
 /** The kinds of faults that need no effect. In a search, one cluster must show it, and not each. */
 function listOptional({ test: { nemesis }, plan, pickTrial, database }: RunInput) {
-  if (pickTrial) return [...new Set([...nemesis.faults, ...plan.needs.kinds])];
-  if (database.writeSchedule) return nemesis.faults;
   // Nobody has asked for the slow disks of a search.
+  if (pickTrial) return [...new Set([...nemesis.faults, ...plan.needs.kinds, "disk"])];
+  if (database.writeSchedule) return nemesis.faults;
   return plan.kind === "search" ? ["disk"] : (nemesis.optional ?? []);
 }

@@ -368,7 +368,7 @@ class ActionInterpreter {
     await sleepUntil(this.#dueMs, this.#run.signal, this.#run.time);
   }
 
-  async #recover({ limitMs }: ActionOf<"await-recovery">): Promise<void> {
+  async #recover({ limitMs, leader }: ActionOf<"await-recovery">): Promise<void> {
     const { signal, tracker } = this.#run;
     const mustEnd = (): boolean => this.#hasStalled || signal.aborted || tracker.hasFailed;
 
@@ -387,6 +387,9 @@ class ActionInterpreter {
     this.#hasEndedEarly = mustEnd() || this.#lacksNode;
     if (this.#hasInjected && !this.#hasEndedEarly) {
       this.#names = (await assignRoles(this.#run, this.#trial)).names;
+    }
+    if (leader !== undefined && !this.#hasEndedEarly) {
+      this.#names = (await exchangeWithLeader(this.#run, leader)) ?? this.#names;
     }
   }
 
@@ -747,6 +750,14 @@ class ActionInterpreter {
 /** Whether a node that is not away has itself served the request, after any redirect. */
 const isServed = (answer: OpEvent | null, { timeline }: Run["tracker"]): boolean =>
   answer?.type === "ok" && !timeline.isAway(answer.redirectedTo ?? answer.node ?? null);
+
+/** The names by which `node` and the leader take each other's place, or null without a leader. */
+async function exchangeWithLeader(run: Run, node: string): Promise<Names> {
+  const { nodes } = run.test;
+  const leader = nodes.includes(node) ? await findLeader(run) : null;
+  if (leader === null) return null;
+  return new Map([...nodes.map((one) => [one, one] as const), [node, leader], [leader, node]]);
+}
 
 const LEADER_POLL_MS = 100;
 

@@ -14,7 +14,12 @@ import { planStore } from "./plan-store.js";
 
 let tests: readonly ResolvedTest[];
 beforeAll(async () => {
-  const definitions = [{}, { failover: "never" }, { actions: { compact: "true" } }];
+  const definitions = [
+    {},
+    { failover: "never" },
+    { actions: { compact: "true" } },
+    { survives: ["power-failure"] },
+  ];
   tests = await Promise.all(
     [1, 2, 3, 4, 5].flatMap((nodes) =>
       definitions.map((definition) => planStore(definition, { nodes, trials: "all" })),
@@ -94,7 +99,9 @@ function replay({ actions }: Trial) {
   for (const action of actions) {
     if (action.kind === "inject") {
       active.set(action.id, action.fault);
-      killed.push(...describeFaults([action.fault]).down);
+      const { fault } = action;
+      const asKill: Fault = fault.f === "damage" ? { f: "kill", who: fault.who } : fault;
+      killed.push(...describeFaults([asKill]).down);
     } else if (action === REVERT_ALL) {
       active.clear();
     } else if (action.kind === "revert") {

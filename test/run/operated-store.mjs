@@ -9,7 +9,8 @@ import { text } from "node:stream/consumers";
 const [host, port, directory, name, primary] = process.argv.slice(2);
 const { BUG, VERSION } = process.env;
 const file = `${directory}/log`;
-const syncsAtOnce = BUG !== "never-syncs" && BUG !== "syncs-on-a-timer";
+const timerMs = { "syncs-on-a-timer": 200, "syncs-on-a-quick-timer": 1 }[BUG];
+const syncsAtOnce = BUG !== "never-syncs" && timerMs === undefined;
 const values = new Map();
 
 const format = ([key, value]) =>
@@ -30,9 +31,9 @@ for (const line of fs
 }
 rewrite([...values]);
 
-if (BUG === "syncs-on-a-timer") {
+if (timerMs !== undefined) {
   const log = fs.openSync(file);
-  setInterval(() => fs.fdatasyncSync(log), 200);
+  setInterval(() => fs.fdatasyncSync(log), timerMs);
 }
 
 async function handle(method, path, body) {

@@ -50,13 +50,16 @@ test.each([
   },
 );
 
-test("every gate of a store that promises it cuts the power of all nodes after single writes", async () => {
+test("every gate of a store that promises it finds a sync that follows the acknowledgement at once", async () => {
   const fields = { survives: ["power-failure"] };
   const correct = await runGate(fields, { trials: "power" }, "", [...GATE, "--for", "1s"]);
   expect(correct.exitCode, correct.stdout).toBe(0);
 
-  const run = async () => runGate(fields, { trials: "power" }, "syncs-on-a-timer");
-  expect((await repeatUntil(isInvalid, run, 1)).exitCode).toBe(1);
+  // The power never fails within a millisecond, so only a sync that is held shows the second defect.
+  for (const bug of ["syncs-on-a-timer", "syncs-on-a-quick-timer"]) {
+    const broken = await runGate(fields, { trials: "power" }, bug);
+    expect(broken.exitCode, broken.stdout).toBe(1);
+  }
 });
 
 test("the story of a walk names its actions and the version of each node", async () => {
