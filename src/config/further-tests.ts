@@ -74,6 +74,27 @@ export function listSubjects(first: ResolvedTest) {
   return { subjects, untested };
 }
 
+/** A test with only these of its trials or shares. Returns null if it has none of them. */
+export function narrowTest({ loaded }: ResolvedTest, trials: readonly string[], seed: number) {
+  const narrowed = resolveTest(withOptions(loaded, { trials }), seed);
+  return trials.length > 0 && narrowed.ok ? narrowed.value : null;
+}
+
+/**
+ * Narrows a search to its share or trial with this name, or else to the shares of a further test whose
+ * whole names, such as "upgrade: operations", contain it.
+ */
+export function narrowSearch(first: ResolvedTest, text: string, seed: number): ResolvedTest | null {
+  const further = listSubjects(first).subjects.filter(({ prefix }) => prefix !== "");
+  let narrowed = narrowTest(first, [text], seed);
+  for (const { prefix, resolved } of further) {
+    const names = listShares(resolved).map(({ name }) => name);
+    const trials = names.filter((name) => (prefix + name).includes(text));
+    narrowed ??= narrowTest(resolved, trials, seed);
+  }
+  return narrowed;
+}
+
 /** The options of the run that a search needs besides, for its limits on latency. Mostly null. */
 export function findLoadOptions({ loaded, test, database }: ResolvedTest): GivenOptions | null {
   const expect = formatValue(loaded.options["expect"] ?? database.defaults["expect"] ?? "");

@@ -240,6 +240,22 @@ database:
   expect((await list("leader down")).stdout).toContain("n2 down");
 });
 
+test("--only takes the names that a gate lists for its upgrades, or a part of them", async () => {
+  const dir = project(`
+database:
+  name: store
+  network: proxies
+  start: { command: node, args: ["{port}", "{peers}"] }
+  previous: { start: { command: sh } }
+  http: { read: { path: "/{key}" }, write: { path: "/{key}" } }`);
+
+  expect((await kvtestHere(["ci", "--list"], dir)).stdout).toContain("  upgrade: operations");
+  for (const only of ["upgrade: operations", "upgrade", "operations"]) {
+    const { stdout } = await kvtestHere(["ci", "--list", "--only", only], dir);
+    expect(stdout).toBe(`${only}\n  operations`);
+  }
+});
+
 longTest(
   "a failure begins with its counterexample, and lists only the trials that failed",
   async () => {

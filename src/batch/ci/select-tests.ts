@@ -2,9 +2,7 @@
 
 import { randomInt } from "node:crypto";
 import { createPlan } from "../../config/choose-plan.js";
-import { listSubjects } from "../../config/further-tests.js";
-import { withOptions } from "../../config/options.js";
-import { resolveTest } from "../../config/resolve-test.js";
+import { listSubjects, narrowSearch, narrowTest } from "../../config/further-tests.js";
 import { loadSuite, type Suite, type SuiteTest } from "../../config/suite.js";
 import { UsageError } from "../../core/usage-error.js";
 import { duration, integer, parseValue } from "../../option.js";
@@ -131,13 +129,11 @@ function selectTests(tests: readonly SelectedTest[], only?: string): readonly Se
   if (named.length > 0 || only === undefined) return named;
 
   return tests.flatMap(({ index, test, seed }) => {
-    const { search, trials } = test.resolved.test.nemesis;
-    if (trials === undefined) return [];
-
-    const own = search ? [only] : listTrials(test).filter((name) => name.includes(only));
-    const narrowed = resolveTest(withOptions(test.resolved.loaded, { trials: own }), seed);
-    if (own.length === 0 || !narrowed.ok) return [];
-    return { index, seed, test: { ...test, name: only, resolved: narrowed.value } };
+    const own = listTrials(test).filter((name) => name.includes(only));
+    const resolved = test.resolved.test.nemesis.search
+      ? narrowSearch(test.resolved, only, seed)
+      : narrowTest(test.resolved, own, seed);
+    return resolved === null ? [] : { index, seed, test: { ...test, name: only, resolved } };
   });
 }
 
