@@ -70,8 +70,11 @@ export interface DetailsByChecker {
   readonly completed: CompletionDetails;
   /** Whether reads and writes succeeded, and the faults took effect. */
   readonly tested: TestedDetails;
-  /** Present only if nothing was expected, or if a fault has voided the expectations. */
-  readonly expected: null;
+  /**
+   * Present only if nothing was expected, or if a fault has voided the expectations. It has details
+   * if that is because the fault lacks something, so that other expectations would not help.
+   */
+  readonly expected: { readonly lacks: "undo" | "repair" } | null;
 
   // These are the checkers of workloads. Their details are null if each key was checked by itself.
   readonly bank: BankDetails | null;

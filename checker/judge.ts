@@ -440,12 +440,16 @@ function excuseDestruction(
   const unrepaired = listUnrepaired(destroyed.value);
   let what =
     "changed files, which the database does not promise to survive; require that with --expect";
-  if (destroyed.phase === "end") what = `may not have been undone (${textOf(evidence)})`;
-  else if (unrepaired.length > 0) {
+  let details: DetailsByChecker["expected"] = null;
+  if (destroyed.phase === "end") {
+    details = { lacks: "undo" };
+    what = `may not have been undone (${textOf(evidence)})`;
+  } else if (unrepaired.length > 0) {
+    details = { lacks: "repair" };
     what = `emptied a node before the repair of ${unrepaired.join(", ")} was seen; to see it, kvtest needs a dump or a repair in the definition, and faults without fixed times`;
   }
   const because = `${nameFaults(history).get(destroyed.fault)} ${what}. Observed: ${excused.map(describeVerdict).join(", ")}.`;
-  const excuse: CheckResult = { ...undecided("expected", because), role: "evidence" };
+  const excuse: CheckResult = { ...undecided("expected", because), details, role: "evidence" };
   return { excused: excused.map(({ checker }) => checker), excuse: [excuse] };
 }
 

@@ -27,7 +27,9 @@ export function findNextStep({ status, verdicts, expectedChecks }: RunVerdict): 
   );
   const first = open.find(isEvidence) ?? open[0];
   if (first?.thrown) return "a-checker-failed";
-  if (first?.checker === "expected") return "nothing-was-expected";
+  if (first?.checker === "expected") {
+    return findDetails([first], "expected") ? "a-fault-had-no-effect" : "nothing-was-expected";
+  }
 
   // Only kvtest's own runs must have completed, and only they can be repeated with its options.
   if (!expectedChecks.includes("completed")) return "a-history-from-elsewhere-is-undecided";

@@ -2,6 +2,7 @@
 
 import { expect, test } from "vitest";
 import { findDetails } from "../../checker/checks.js";
+import { findNextStep } from "../../src/diagnosis/next-step.js";
 import type { GivenOptions } from "../../src/option.js";
 import { longTest } from "../support/long-tests.js";
 import { type Mirror, runMirror } from "./virtual-mirror.js";
@@ -87,6 +88,7 @@ longTest("without a dump or a repair, a loss after several wipes is unknown", as
     "unknown",
     expect.stringContaining("emptied a node before the repair of n1 was seen"),
   ]);
+  expect(findNextStep(verdict)).toBe("a-fault-had-no-effect");
 });
 
 longTest("a written schedule waits for no repair, so its loss is unknown", async () => {
