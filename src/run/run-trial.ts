@@ -743,7 +743,10 @@ class ActionInterpreter {
 
     const counts = `${formatNumber(countDone())} of ${formatNumber(count)}`;
     const why = `it ran with only ${counts} writes, because no more were acknowledged in time`;
-    this.#untested.push({ what: this.#trial.name, why });
+    // A trial that aims at a situation needs the writes for it. Any other has still had its faults.
+    const { name, aims = [] } = this.#trial;
+    const missed = aims.length > 0 ? name : `${formatNumber(count)} writes in the trial "${name}"`;
+    this.#untested.push({ what: missed, why });
   }
 }
 

@@ -162,6 +162,14 @@ longTest.each([true, false])(
   },
 );
 
+longTest("an upgrade after too few writes is tested, and only the writes are not", async () => {
+  const fields = { ...PREVIOUS, writesUntilSnapshot: 2000 };
+  const { verdict } = await runMirror({ writeMs: 2000 }, fields, { ...UPGRADE, timeout: "5s" });
+  const untested = findDetails(verdict.verdicts, "completed")?.untested.flatMap(({ what }) => what);
+  expect(untested).toContain('2,000 writes in the trial "rolling upgrade"');
+  expect(untested).not.toContain("rolling upgrade");
+});
+
 longTest("a pass says so if kvtest cannot ask an upgraded node", async () => {
   const fields = { ...PREVIOUS, clientNodes: ["n3"] };
   const { verdict } = await runMirror({ hasDump: false, onlyReader: "n3" }, fields, UPGRADE);

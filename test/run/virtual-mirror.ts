@@ -24,6 +24,8 @@ export interface Mirror {
   readonly readsStaleAfter: number;
   /** Whether all writes fail once a node was emptied. */
   readonly stopsWriting: boolean;
+  /** How long a write takes. Default: no time. */
+  readonly writeMs: number;
   /** Gets each call of the action `replace`, which fails if this throws. */
   readonly onRemove: (node: string, time: Time) => Promise<void> | void;
 }
@@ -117,7 +119,7 @@ export async function runMirror(mirror: Partial<Mirror>, fields: object, options
   });
 
   const result = await runService(
-    ({ node: name, call }) => {
+    ({ node: name, call, time }) => {
       const node = find(name);
       const serve = <T>(work: () => T): Promise<T> =>
         call(() => {
@@ -140,7 +142,11 @@ export async function runMirror(mirror: Partial<Mirror>, fields: object, options
         Object.fromEntries([...node.entries].map(([key, { value }]) => [key, value]));
       return {
         read: (key) => serve(() => read(key)),
-        write: (key, value) => serve(() => write(key, value)),
+        async write(key, value) {
+          const { writeMs } = mirror;
+          if (writeMs) await new Promise<void>((resolve) => time.after(writeMs, resolve));
+          return serve(() => write(key, value));
+        },
         ...(hasDump && { dump: () => serve(dump) }),
       };
     },
