@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import type { Json } from "../../checker/base/json.js";
 import type { Exchange } from "../../src/core/client.js";
 import { formatExchange } from "../../src/core/exchange-text.js";
 import { DefiniteError } from "../../src/database/definition.js";
@@ -192,6 +193,18 @@ test("keys and values are sent in base64, and a value that is read is decoded", 
   await client.cas!("foo", 5, 6, options);
   expect(await client.read("foo", options)).toBe(5);
   expect(seen).toEqual(['/Zm9v "NQ=="', '/foo {"from":"NQ==","to":"Ng=="}', "/Zm9v "]);
+});
+
+test.each<[Json, Json]>([
+  ['{"a":5,"b":6}', { a: 5, b: 6 }],
+  [["a", 5, "b", 6], { a: 5, b: 6 }],
+  [[], {}],
+])("the dump %j, as Redis would send it, is the object %j", async (state, expected) => {
+  const client = createHttpClient(
+    { read: PLAIN, write: PLAIN, dump: { path: "/all", value: "/state" } },
+    await serve(() => [200, { state }]),
+  );
+  expect(await client.dump!({ ...options, prefix: "" })).toEqual(expected);
 });
 
 test("a dump may have a version beside each value", async () => {

@@ -4,6 +4,7 @@
  */
 
 import { randomInt } from "node:crypto";
+import { chunk } from "es-toolkit";
 import { isArray, isObject, type Json } from "../../../checker/base/json.js";
 import type { MicroOp } from "../../../checker/base/micro-op.js";
 import { errorMessage } from "../../../checker/base/text.js";
@@ -36,6 +37,20 @@ import {
   type ReplyRules,
   readReply,
 } from "./template.js";
+
+/**
+ * Some protocols have no objects, such as that of Redis. A dump is then JSON within a text, or a list
+ * in which keys and values alternate, like the reply to HGETALL.
+ */
+function readState(dumped: Json): Json {
+  if (typeof dumped === "string") {
+    return parseReply({ status: 200, code: "", text: dumped }).json ?? dumped;
+  }
+  if (!isArray(dumped) || dumped.length % 2 !== 0) return dumped;
+
+  const pairs = chunk(dumped, 2);
+  return pairs.every(([key]) => typeof key === "string") ? Object.fromEntries(pairs) : dumped;
+}
 
 /** Finds the node that a redirect leads to. Returns null if it is not in the cluster. */
 export type FindEndpoint = (url: URL) => Endpoint | null;
@@ -163,7 +178,9 @@ export function createTemplateClient(
       async dump(options: OperationOptions) {
         const reply = await send("dump", {}, options);
         const [place, inEntry = ""] = dump.value?.split("/{key}") ?? [];
-        const state = requireValue({ ...dump, value: place || undefined, absent: [] }, reply, "");
+        const state = readState(
+          requireValue({ ...dump, value: place || undefined, absent: [] }, reply, ""),
+        );
         if (!isObject(state)) {
           throw new Error(`invalid dump (expected an object, key -> value): ${describe(reply)}`);
         }

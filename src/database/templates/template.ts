@@ -127,7 +127,8 @@ export const requestsOf = <Request extends z.ZodType>(template: Request) => ({
   cas: template.exactOptional(),
   /**
    * Returns the local state of the node as an object, key -> value. If each key has more than its
-   * value, `value` says where that is, as in /data/{key}/value.
+   * value, `value` says where that is, as in /data/{key}/value. The object may be JSON within a
+   * text, or a list in which keys and values alternate.
    */
   dump: template.exactOptional(),
   /**
