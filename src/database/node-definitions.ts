@@ -24,7 +24,7 @@ import {
   resolveNode,
 } from "../cluster/node-definition.js";
 import { readInput } from "../core/inputs.js";
-import { addSecrets, declareSecrets, showValues } from "../core/secrets.js";
+import { addSecrets, declareSecrets, isSecretName, showValues } from "../core/secrets.js";
 import type { ParseResult } from "../core/test-spec.js";
 import { type DescribeField, describeByPath } from "../option.js";
 import { listActionSteps } from "./actions.js";
@@ -223,9 +223,15 @@ function listFields(
   );
   const texts = [http?.greet, typeof ready === "object" ? ready.http : "", ...sent];
 
-  const fields = [...texts.join("\n").matchAll(FIELD)].map(
-    ([, inJson, text, inForm, encoded]) => [inJson ?? inForm!, text ?? encoded!] as const,
-  );
+  // A command of Redis has no query and no form, but a script in it has assignments.
+  const findFields = (part = "") =>
+    [...part.matchAll(FIELD)].filter(([, , , inForm]) => {
+      const isCommand = definition.redis !== undefined && sent.includes(part);
+      return !isCommand || inForm === undefined || isSecretName(inForm);
+    });
+  const fields = texts
+    .flatMap(findFields)
+    .map(([, inJson, text, inForm, encoded]) => [inJson ?? inForm!, text ?? encoded!] as const);
   const decoded = fields.map(([name, value]) => [name, querystring.unescape(value)] as const);
   return [
     ...templates.flatMap(({ headers = {} }) => Object.entries(headers)),

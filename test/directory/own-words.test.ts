@@ -9,7 +9,10 @@ import { defineModel, INCONSISTENT } from "../../checker/index.js";
 import { type Checker, judgeHistory, linearizable } from "../../checker/judge.js";
 import { createJudgeOptions } from "../../src/check/judge-options.js";
 import { NodeStartError } from "../../src/cluster/node.js";
-import { addSecrets } from "../../src/core/secrets.js";
+import { loadDatabase } from "../../src/config/load.js";
+import { requireResolved } from "../../src/config/resolve-test.js";
+import { addSecrets, hideValues } from "../../src/core/secrets.js";
+import { requireValue } from "../../src/core/usage-error.js";
 import { describeRunError } from "../../src/harness/worker.js";
 import { freshDir, program } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
@@ -24,6 +27,18 @@ test("the message of a failed run keeps the words of kvtest, and no secret", () 
     `${WORDS} at redis://ann:***@db with ***`,
     "*** at redis://ann:***@db with ***",
   ]);
+});
+
+test("the assignments of a script for Redis are no secrets, unless their names say so", async () => {
+  const send = `EVAL "local t=redis.call('KEYS','*') local token=t0ken-of-script return t" 0`;
+  const redis = {
+    read: { send: "GET {key}" },
+    write: { send: "SET {key} {value}" },
+    dump: { send },
+  };
+  const loaded = await loadDatabase({ name: "store", start: { command: "store" }, redis }, ".");
+  requireResolved(requireValue(loaded, "invalid definition:"), 1);
+  expect(hideValues(send)).toBe(send.replace("t0ken-of-script", "***"));
 });
 
 /** The verdicts of these checkers about two writes. */
