@@ -8,6 +8,7 @@
  */
 
 import { sumBy } from "es-toolkit";
+import { isArray } from "../base/json.js";
 import { addTo } from "../base/lists.js";
 import { majorityOf } from "../base/quorum.js";
 import { formatCount, formatList, formatNumber } from "../base/text.js";
@@ -23,7 +24,7 @@ import {
   observeOutages,
   type Request,
 } from "./outages.js";
-import { ifKnown, mayFailOver, readRunRecord } from "./run-record.js";
+import { fieldsOf, ifKnown, mayFailOver, readRunRecord } from "./run-record.js";
 import type { Reached, SituationCount } from "./situation-count.js";
 
 /** Leases and timers of several seconds expire within this time. */
@@ -320,7 +321,7 @@ export function countSituations(history: History): Reached | null {
   const killed = observed.outages.filter(({ how }) => how === "down").flatMap(({ nodes }) => nodes);
   const totals = {
     outages: dropOverlaps(observed.outages).length,
-    restarts: killed.length,
+    restarts: killed.length + countQuickRestarts(history),
     holds: history.run!.filter(({ f }) => f === "held").length,
   };
   return { situations, totals };
@@ -336,6 +337,19 @@ function assumeTakeovers(id: string, { record, outages }: ObservedRun): readonly
   return outages
     .filter(({ from }) => isMeasured || aimed.some((trial) => trial.from < from && from < trial.to))
     .map((one) => ({ ...one, keys: { ...one.keys, successor: one.keys.served[0]?.node } }));
+}
+
+/** These faults start each of their nodes again at once, so they make no outage. */
+const RESTARTING = ["damage", "wipe", "upgrade"];
+
+function countQuickRestarts({ faults }: History): number {
+  const effective = faults.filter(({ value }) => fieldsOf(value)["effective"] === true);
+  const ids = new Set(effective.map(({ fault }) => fault));
+  return sumBy(faults, ({ f, phase, fault, value }) => {
+    const { nodes = null } = fieldsOf(value);
+    const isCounted = phase === "begin" && RESTARTING.includes(f) && ids.has(fault);
+    return isCounted && isArray(nodes) ? nodes.length : 0;
+  });
 }
 
 /** A node that two faults keep away at the same time counts once. */
@@ -407,7 +421,8 @@ export function explainZero({ count, obstacle, trials }: SituationCount): string
 export function describeReached({ totals }: Reached): string {
   if (totals === undefined) return "outages were not counted";
 
-  const parts = [formatCount(totals.outages, "outage")];
+  const hasOnlyRestarts = totals.outages === 0 && totals.restarts > 0;
+  const parts = hasOnlyRestarts ? [] : [formatCount(totals.outages, "outage")];
   if (totals.restarts > 0) parts.push(formatCount(totals.restarts, "restart"));
   if (totals.holds > 0) parts.push(`${formatCount(totals.holds, "cut")} between two messages`);
   return parts.join(", ");

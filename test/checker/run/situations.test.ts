@@ -13,7 +13,7 @@ import {
   type SituationId,
   sumReached,
 } from "../../../checker/run/situations.js";
-import { fault, note, toHistory } from "./complete-run.js";
+import { fault, type Line, note, toHistory } from "./complete-run.js";
 import { NODES, recordStory } from "./story.js";
 
 const tell = (...story: Parameters<typeof recordStory>) => countSituations(recordStory(...story))!;
@@ -294,6 +294,19 @@ test("the summary adds up the clusters, and groups the zeros by their reason", (
     "   2  other nodes took over the keys of a node that was away",
     "not tested, because no trial of this test waits for it:",
   ]);
+});
+
+test("a power failure counts as a restart of each of its nodes, if it took effect", () => {
+  const cutPower = (id: string, effective: boolean): readonly Line[] => {
+    const event = { process: "nemesis", type: "info", f: "damage", fault: id };
+    return [
+      { ...event, phase: "begin", value: { nodes: ["n1", "n2"] } },
+      { ...event, phase: "end", value: { effective } },
+    ];
+  };
+  const start = note("start", { nodes: NODES, faults: [] });
+  const history = toHistory(start, cutPower("f1", true), cutPower("f2", false));
+  expect(listSituationLines(countSituations(history))[0]).toBe("2 restarts:");
 });
 
 test("the summary begins with the totals even if no situation came about", () => {
