@@ -2,7 +2,7 @@
 
 import type { MicroOp } from "../../checker/base/micro-op.js";
 import type { Json } from "../../checker/history/event.js";
-import type { ERRORS } from "../../checker/history/outcome.js";
+import { ERRORS } from "../../checker/history/outcome.js";
 import type { Exchange } from "../core/client.js";
 
 /** Passed to every operation. */
@@ -168,6 +168,13 @@ export type DefiniteErrorName = {
   [name in keyof Errors]: Errors[name]["definite"] extends true ? name : never;
 }[keyof Errors];
 
+const DEFINITE_NAMES = Object.entries(ERRORS)
+  .filter(([, { definite }]) => definite)
+  .map(([name]) => name);
+
+export const isDefiniteErrorName = (name: string): name is DefiniteErrorName =>
+  DEFINITE_NAMES.includes(name);
+
 /** Thrown by a client when the operation had no effect and never will. */
 export class DefiniteError extends Error {
   readonly error: DefiniteErrorName;
@@ -177,6 +184,13 @@ export class DefiniteError extends Error {
    * @param message the text that the history records
    */
   constructor(error: DefiniteErrorName, message: string) {
+    // Clients in JavaScript have no types. With this error, their operation has an unknown outcome.
+    if (!isDefiniteErrorName(error)) {
+      throw new Error(
+        `invalid name for a DefiniteError: ${JSON.stringify(error)} (expected one of ${DEFINITE_NAMES.join(", ")})`,
+      );
+    }
+
     // No stack is captured: this is an answer that may come thousands of times a second.
     const { stackTraceLimit } = Error;
     Error.stackTraceLimit = 0;

@@ -6,7 +6,6 @@
 import { createInterface } from "node:readline";
 import { execa, type Subprocess } from "execa";
 import { isObject, type Json, parseData } from "../../checker/base/json.js";
-import { ERRORS } from "../../checker/history/outcome.js";
 import { describeEnd, killChild } from "../../nemesis/host/run-program.js";
 import { type SharedBoundary, wrapCommand } from "../../nemesis/host/shared-boundary.js";
 import { REAL_TIME, type Time } from "../../nemesis/time.js";
@@ -14,7 +13,7 @@ import { sleep } from "../../nemesis/timeout.js";
 import { labelCommand } from "../cluster/commands.js";
 import type { LaunchCommand } from "../cluster/launch.js";
 import { awaitConnected, CONNECT_TIMEOUT_MS, REFUSED_DELAY_MS } from "./adapter-client.js";
-import { DefiniteError, type DefiniteErrorName } from "./database-client.js";
+import { DefiniteError, isDefiniteErrorName } from "./database-client.js";
 
 interface PoolOptions {
   /** The most programs for one node, besides those that clients keep for their sessions. */
@@ -301,6 +300,3 @@ export class RunningProgram {
     onLateAnswer?.();
   }
 }
-
-const isDefiniteErrorName = (name: string): name is DefiniteErrorName =>
-  Object.entries(ERRORS).some(([known, { definite }]) => known === name && definite);

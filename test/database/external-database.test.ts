@@ -61,6 +61,16 @@ describe("a database client in code", () => {
     });
   });
 
+  test("a DefiniteError with an unknown name leaves the outcome open, and lists the names", async () => {
+    const write = async () => {
+      throw Reflect.construct(DefiniteError, ["busy", "try again"]);
+    };
+    expect(await clientOf({ ...plain, write }).invoke(op("write", 1))).toMatchObject({
+      type: "info",
+      error: expect.stringMatching(/DefiniteError: "busy" \(expected one of .*mismatch, conflict/),
+    });
+  });
+
   longTest("a write fails only on a definite error", async () => {
     const definite = clientOf(failing(new DefiniteError("mismatch", "it was 3")));
     expect(await definite.invoke(op("write", 1))).toMatchObject({
