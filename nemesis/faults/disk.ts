@@ -176,7 +176,10 @@ async function breakDisks(
         const restart = exited[i] === true ? ", exited and was restarted" : "";
         return `${target.name} ${calls}${restart}`;
       });
-      return { effective: gained.every((hits) => hits > 0), evidence: descriptions.join("; ") };
+      // A node may have no reason to sync, so it is enough that one of them had to wait.
+      const needed = failure.kind === "slow" && failure.on === "fsync" ? 1 : targets.length;
+      const effective = gained.filter((hits) => hits > 0).length >= needed;
+      return { effective, evidence: descriptions.join("; ") };
     },
   };
 }
