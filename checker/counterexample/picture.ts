@@ -227,11 +227,12 @@ export function labelByActor(f: string, value: Json): string | null {
 }
 
 /** The labels of operations for which null is a value, and is shown as nil. */
-const SHOWS_NIL = /^(?:read ->|r|write|w|get|put|cas|dequeue|pop|poll|peek)$/;
+const SHOWS_NIL = /^(?:read ->|r|get|put|cas|dequeue|pop|poll|peek)$/;
 
 /** The name of an operation with its value, if it has one. */
 function labelOf(name: string, { f, type, value }: ShownOperation, max: number): string {
   if (f === "read" && type !== "ok") return `${name} ?`;
+  if (f === "write" && value === null) return "delete";
   const actor = labelByActor(name, value);
   if (actor !== null) return actor;
   const isBare = value === null && !SHOWS_NIL.test(name);
