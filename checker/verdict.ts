@@ -3,6 +3,7 @@
 import { formatNumber } from "./base/text.js";
 import type { CheckerName } from "./checker-names.js";
 import type { ProofExtent } from "./history/proof-extent.js";
+import type { Pattern } from "./pattern.js";
 import type { Row } from "./row.js";
 
 /**
@@ -36,7 +37,7 @@ export interface CheckResult<Details = unknown> {
   /** Its row of the scorecard. Default: yes, no or "?", followed by `because`. */
   readonly row?: Row;
   /** The kind of defect that it has found, if its name does not say that. */
-  readonly pattern?: string;
+  readonly pattern?: Pattern;
   /** Set if the checker has thrown, which is a bug in it or in the user's model. */
   readonly thrown?: { readonly stack: string | null; readonly mistakeOfModel?: string };
   /** Set if a user wrote the checker, so that its details may have any shape. */

@@ -2,6 +2,7 @@
 
 import { canonical } from "../history/canonical.js";
 import type { ExplainedAnomaly, ShownEdge, ShownTransaction } from "../isolation/details.js";
+import type { Pattern } from "../pattern.js";
 import {
   clientPhrase,
   finishSentence,
@@ -12,7 +13,7 @@ import {
 import { formatShort } from "./counterexample.js";
 
 /** Common names of anomalies. Others are shown by their type. */
-const ANOMALY_NAMES: { readonly [type: string]: string } = {
+const ANOMALY_NAMES: { readonly [type: string]: Pattern } = {
   G0: "dirty write",
   G1a: "aborted read",
   G1b: "intermediate read",
@@ -30,7 +31,7 @@ const isOrder = ({ kind }: ShownEdge): boolean => kind === "realtime" || kind ==
  * Finds the common name of an anomaly. A common name says more than Adya's type does, so it is used
  * only if the transactions show what it describes.
  */
-export const nameAnomaly = (anomaly: ExplainedAnomaly): string => {
+export const nameAnomaly = (anomaly: ExplainedAnomaly): Pattern => {
   const { type, edges } = anomaly;
   if (edges.some(({ kind }) => kind === "rwp")) {
     return type === "G2" ? "predicate write skew" : "phantom";
@@ -50,7 +51,7 @@ export const nameAnomaly = (anomaly: ExplainedAnomaly): string => {
 };
 
 /** Names an anomaly that needs neither real time nor the order of a session. */
-const nameDependencyCycle = ({ type, edges }: ExplainedAnomaly): string => {
+const nameDependencyCycle = ({ type, edges }: ExplainedAnomaly): Pattern => {
   const base = type.replace(/-(item|process|realtime)/g, "");
 
   // If each order of two writes has a cycle of its own, the type covers all these cycles, and the
@@ -62,7 +63,8 @@ const nameDependencyCycle = ({ type, edges }: ExplainedAnomaly): string => {
     "G-single": missed.length > 0,
   };
   if (isShownByType[base] === false) return "dependency cycle";
-  return ANOMALY_NAMES[base] ?? type.replaceAll("-", " ");
+  // The other types are named after their patterns, as "garbage-read" is.
+  return ANOMALY_NAMES[base] ?? (type.replaceAll("-", " ") as Pattern);
 };
 
 /** Whether a transaction missed a write that an earlier transaction had read. */

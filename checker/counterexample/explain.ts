@@ -13,6 +13,7 @@ import type { Counterexample } from "../linearizability/details.js";
 import { INIT, NONE, type RegisterHistory } from "../linearizability/register-history.js";
 import { Sources } from "../linearizability/sources.js";
 import { valueRead, valueWritten } from "../model/register.js";
+import type { Pattern } from "../pattern.js";
 import { openWithKey } from "../sentence.js";
 import { describeUniquely, formatShort, shownOperation } from "./counterexample.js";
 import {
@@ -34,7 +35,7 @@ const EXPLORED_MAX = 24;
 const NODES_MAX = 5000;
 
 interface Reason {
-  readonly pattern: string;
+  readonly pattern: Pattern;
   readonly because: string;
   readonly steps?: DeadEndDetails;
 }

@@ -13,6 +13,7 @@ import { findBounds } from "../model/counter.js";
 import { isText } from "../model/kv.js";
 import { builtInName, type Model } from "../model/model.js";
 import { findScanPattern } from "../model/scan.js";
+import type { Pattern } from "../pattern.js";
 import { shownOperation } from "./counterexample.js";
 import { describeDeadEnds } from "./dead-ends.js";
 import { describeState, toJson } from "./describe-state.js";
@@ -115,7 +116,7 @@ function describeRestriction(model: Model<unknown>, only: readonly string[]): st
 function namePattern(
   { model, history, failed }: KeyViolation,
   shown: readonly Operation[],
-): string | null {
+): Pattern | null {
   const name = builtInName(model);
   if (name === "scanned kv") return findScanPattern(shown);
 
@@ -202,7 +203,7 @@ const operationsAt = (
   positions: readonly number[],
 ): readonly Operation[] => positions.flatMap((i) => operations[i] ?? []);
 
-const tooMany = (operations: readonly Operation[]): { pattern: string; because: string } => ({
+const tooMany = (operations: readonly Operation[]): { pattern: Pattern; because: string } => ({
   pattern: "no order",
   because: `no order explains these ${operations.length} operations (too many orders to list)`,
 });

@@ -14,6 +14,7 @@ import { nameContainerOperations } from "../model/containers.js";
 import { indexPieces, isPut } from "../model/kv.js";
 import { builtInName, type Model } from "../model/model.js";
 import { isWriteStep, returnsValue, signatureOf } from "../model/signatures.js";
+import type { Pattern } from "../pattern.js";
 import { RETRY_HINT } from "../sentence.js";
 import { describeUniquely, formatShort } from "./counterexample.js";
 import {
@@ -27,7 +28,7 @@ import type { ObjectCut } from "./object-cut.js";
 import { findBlockedOperation, type Start } from "./orders.js";
 
 interface Reason {
-  readonly pattern: string;
+  readonly pattern: Pattern;
   readonly because: string;
 }
 

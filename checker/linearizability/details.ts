@@ -2,6 +2,7 @@
 
 import type { Json } from "../history/event.js";
 import type { ProofExtent } from "../history/proof-extent.js";
+import type { Pattern } from "../pattern.js";
 
 /**
  * One operation of a counterexample, with everything needed to draw it. Times in ns; `end` is null
@@ -50,7 +51,7 @@ export interface Counterexample {
   /** Set if `operations` are only an excerpt of the proof. */
   readonly wholeProof?: ProofExtent;
   /** Name of the pattern, if it has one: "stale read", "lost update", "new-old inversion", ... */
-  readonly pattern: string;
+  readonly pattern: Pattern;
   /**
    * The counterexample ends at this event. Operations that complete later count as having an
    * unknown outcome. Absent: no limit.

@@ -11,10 +11,11 @@ import { countWhile } from "../base/lists.js";
 import { formatShort } from "../counterexample/counterexample.js";
 import { endOf, type Operation } from "../history/operation.js";
 import { isGet, isPut, textOf } from "../model/kv.js";
+import type { Pattern } from "../pattern.js";
 
 export interface KvContradiction {
   readonly operations: readonly Operation[];
-  readonly pattern: string;
+  readonly pattern: Pattern;
   readonly because: string;
 }
 

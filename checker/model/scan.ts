@@ -9,6 +9,7 @@ import { memoize } from "../base/memoize.js";
 import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import { copyOperation, endOf, type Operation } from "../history/operation.js";
+import type { Pattern } from "../pattern.js";
 import { isSameValue, operationIdentity } from "./answer.js";
 import { INCONSISTENT, type Model, markBuiltIn, type RegisterStep } from "./model.js";
 import {
@@ -230,7 +231,7 @@ export function restrictScan(scan: Operation, kept: ReadonlySet<string>): Operat
  * The pattern of a counterexample whose last read is a scan that did not see the last change of a
  * row: it lacks a row that was written, or has one that was deleted. Otherwise null.
  */
-export function findScanPattern(operations: readonly Operation[]): string | null {
+export function findScanPattern(operations: readonly Operation[]): Pattern | null {
   const isChange = ({ f }: Operation): boolean => signatureOf(f)?.writes === true;
   const scan = operations.findLast((op) => !isChange(op));
   if (scan === undefined || !isScan(scan)) return null;

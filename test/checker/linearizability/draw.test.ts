@@ -65,7 +65,7 @@ test("a drawing that is too wide continues below, and no line exceeds the given 
     const shown = operations.map(shownOperation);
     const columns = 8 + Math.floor(draw() * 120);
     const lines = drawCounterexample(
-      { key: null, because: "", pattern: "", operations: shown },
+      { key: null, because: "", pattern: "no order", operations: shown },
       columns,
     ).split("\n");
     if (lines.filter((line) => line.startsWith("event")).length > 1) windows++;
@@ -99,8 +99,14 @@ test("a drawing that continues below has every bar once", () => {
       wrong: 0,
     }),
   ).map(shownOperation);
-  const whole = drawCounterexample({ key: null, because: "", pattern: "", operations }, 400);
-  const pieces = drawCounterexample({ key: null, because: "", pattern: "", operations }, 40);
+  const whole = drawCounterexample(
+    { key: null, because: "", pattern: "no order", operations },
+    400,
+  );
+  const pieces = drawCounterexample(
+    { key: null, because: "", pattern: "no order", operations },
+    40,
+  );
   expect(whole).not.toContain("\n\n");
   expect(pieces).toContain("\n\n");
   expect(countBars(pieces)).toBe(countBars(whole));
