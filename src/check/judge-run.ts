@@ -87,22 +87,24 @@ export async function judgeRun(
 
   // The diagnosis uses only the kept messages, so that `kvtest report` creates the same page later.
   const diagnosis = diagnose({ ...input, messages: keptMessages });
-  const { violations, table } = diagnosis;
-  const verdict = addFindings(judged, violations);
+  const { table } = diagnosis;
+  const verdict = addFindings(judged, diagnosis.violations);
   const logs = readNodeLogs(dir, config);
 
-  const activity = violations.length === 0 ? undefined : readActivity?.();
-  const source = {
+  const activity = diagnosis.violations.length === 0 ? undefined : readActivity?.();
+  const source = activity && {
+    ...activity,
     history: read.history,
     keyPrefix: config.database.keyPrefix ?? "",
   };
-  const traces = (
-    activity === undefined
-      ? []
-      : violations.map(({ violation, story }) =>
-          traceViolation(violation, { ...activity, ...source, walkTime: story?.steps[0]?.time }),
-        )
-  ).filter(({ lines }) => lines.length > 0);
+  const traced = diagnosis.violations.map(
+    ({ violation, story }) => source && traceViolation(violation, { ...source, story }),
+  );
+  const traces = traced.flatMap((trace) => (trace?.lines.length ? trace : []));
+  const violations = diagnosis.violations.map((one, i) => ({
+    ...one,
+    newLines: traced[i]?.newLines,
+  }));
 
   const steps: readonly (readonly [file: string, write: () => void | Promise<void>])[] = [
     [

@@ -231,7 +231,9 @@ function formatResult(result: FinishedRun, isVerbose: boolean): string {
     formatSummary(result, readTerminalStyle(), isVerbose),
     `  report     ${join(here, RUN_FILES.report)}`,
     ...(isVerbose ? [`  history    ${join(here, RUN_FILES.history)}`] : []),
-    `  reproduce  ${chooseCommand(config, verdict.status)}`,
+    ...(verdict.status === "valid" && !isVerbose
+      ? []
+      : [`  reproduce  ${chooseCommand(config, verdict.status)}`]),
     "",
   ].join("\n");
 }

@@ -1,6 +1,6 @@
 /**
- * Summarizes a verdict for the terminal: what was tested, the scorecard (a line for each property
- * that was checked), and then each defect, the missing evidence, or what a pass rests on.
+ * Summarizes a verdict for the terminal: the story of a failure, the missing evidence, or what a
+ * pass rests on, together with the scorecard (an answer for each property that was checked).
  */
 
 import { formatCount, formatList, wrap } from "../../checker/base/text.js";
@@ -18,7 +18,12 @@ import {
 } from "../../checker/run/situations.js";
 import { describeEffects } from "../../checker/run/tested.js";
 import { type Validity } from "../../checker/verdict.js";
-import { formatFindings, formatTrialTable } from "../diagnosis/diagnosis-text.js";
+import {
+  explainFindings,
+  formatBriefTable,
+  formatFindings,
+  formatTrialTable,
+} from "../diagnosis/diagnosis-text.js";
 import { escapeInvisible, truncate } from "../diagnosis/format.js";
 import {
   abbreviateUntested,
@@ -31,7 +36,11 @@ import type { TrialTable } from "../diagnosis/trial-table.js";
 import { describeNextStep } from "./pages.js";
 import { formatChecks, paint, type Style } from "./verdict-text.js";
 
-/** With `isVerbose`, the summary has the table of trials and every check, whatever the verdict. */
+/**
+ * The summary of a run is brief, because its page has the rest. A history from elsewhere has no
+ * page, so its defects are explained in full. With `isVerbose`, every summary has that, the whole
+ * table of trials and every check.
+ */
 export function formatSummary(run: Diagnosed, style: Style, isVerbose = false): string {
   const { verdict, violations, table, config } = run;
   const { status, verdicts } = verdict;
@@ -41,11 +50,23 @@ export function formatSummary(run: Diagnosed, style: Style, isVerbose = false): 
   const columns = limitColumns(style);
   const isValid = status === "valid";
   const isInvalid = status === "invalid";
+  const isBrief = config !== null && !isVerbose && status !== "unknown";
 
   // The line "expected" is left out where it would repeat something: the title of a pass names what
   // was expected, and so does a scorecard that has only expected properties.
   const isExpectationPlain = isValid || scorecard.every(({ isExpected }) => isExpected);
   const isLogShown = violations.some(({ violation }) => violation.checker === "logs");
+  const logged = field("logs", isLogShown ? "" : (describeLogged(verdict) ?? ""));
+  const headline = `${paint(style, status, status.toUpperCase())}  ${escapeInvisible(subject === null ? title : `${subject}: ${title}`)}`;
+  if (isBrief && isInvalid) {
+    const lines = [
+      ...formatFindings(violations, columns - 2),
+      ...formatBriefTable(table),
+      ...wrap(formatAnswers(scorecard), columns - 2),
+    ];
+    return [headline, "", ...lines.map((line) => line && `  ${line}`), ...logged].join("\n");
+  }
+
   const exits = isValid ? verdicts.find(hasAllowedExits)?.because : undefined;
   const opening = reached?.totals === undefined ? "" : "the nodes had ";
   const situationTotal = reached === null ? "" : opening + describeReached(reached);
@@ -62,23 +83,24 @@ export function formatSummary(run: Diagnosed, style: Style, isVerbose = false): 
   const showsLag = statistics !== null && (isVerbose || hasLimits);
 
   const lines = [
-    `${paint(style, status, status.toUpperCase())}  ${escapeInvisible(subject === null ? title : `${subject}: ${title}`)}`,
+    headline,
     ...(reason === "" ? [] : wrap(escapeInvisible(reason), columns)),
     ...formatScorecard(scorecard, status, columns - 2).map((line) => `  ${line}`),
     ...(isValid && !isVerbose ? [] : [""]),
     ...(isInvalid || isVerbose ? formatTrialTable(table) : []),
-    ...(isVerbose ? [formatChecks(verdict, style), ""] : formatFindings(violations, columns)),
+    ...explainFindings(violations, columns),
+    ...(isVerbose ? [formatChecks(verdict, style), ""] : []),
     ...field("seen in", isInvalid || isVerbose ? "" : listFailedTrials(table)),
     ...field("what now", ...describeNextStep(nextStep)),
     ...field("expected", isExpectationPlain ? "" : expected.join(", ")),
     ...field("allowed", exits ?? ""),
-    ...field("logs", isLogShown ? "" : (describeLogged(verdict) ?? "")),
-    ...field("settings", config?.database.description.join("; ") ?? ""),
+    ...logged,
+    ...field("settings", isBrief ? "" : (config?.database.description.join("; ") ?? "")),
     // Beside a counterexample, the faults and the service would only distract.
     ...field("faults", isInvalid ? "" : faults),
     ...(isVerbose && !isInvalid ? situations.map((line) => `  ${escapeInvisible(line)}`) : []),
     ...field("actions", ...Object.values(replies)),
-    ...field("load", outcomes && outcomes + trials),
+    ...field("load", isBrief || outcomes === "" ? "" : outcomes + trials),
     ...field("service", statistics === null || isInvalid ? "" : summarizeAvailability(statistics)),
     ...field("not sent", statistics !== null && isVerbose ? describeUnsent(statistics) : ""),
     ...field("warning", showsLag ? describeLag(statistics) : ""),
@@ -87,6 +109,10 @@ export function formatSummary(run: Diagnosed, style: Style, isVerbose = false): 
   const unreached = isValid ? listUnreached(reached) : [];
   return [...lines, ...formatUntested([...unreached, ...untested], style, isVerbose)].join("\n");
 }
+
+/** The answers on one line, such as `linearizable no · stale reads 1 · lost writes none`. */
+export const formatAnswers = (scorecard: Scorecard): string =>
+  scorecard.map(({ name, answer }) => `${escapeInvisible(name)} ${answer}`).join(" · ");
 
 /** What was not tested gets two lines, or with `isVerbose` as many as it needs. */
 export function formatUntested(untested: readonly Untested[], style: Style, isVerbose = false) {

@@ -1,14 +1,11 @@
 /** What was in effect when a violation was seen. That need not be what the defect needs. */
 
-import { isArray, sameJson } from "../../checker/base/json.js";
-import { addTo } from "../../checker/base/lists.js";
-import { formatList } from "../../checker/base/text.js";
+import { sameJson } from "../../checker/base/json.js";
 import type { History, Operation } from "../../checker/history/operation.js";
 import { valueWritten } from "../../checker/model/register.js";
-import { fieldsOf } from "../../checker/run/run-record.js";
-import { nodePhrase, type Phrase, type Sentence, sentenceText } from "../../checker/sentence.js";
+import { nodePhrase, type Phrase, type Sentence } from "../../checker/sentence.js";
 import type { Miss } from "../../checker/staleness/misses.js";
-import { readCutLinks, readTargets } from "../../nemesis/absent-nodes.js";
+import { readCutLinks } from "../../nemesis/absent-nodes.js";
 import type { RecordedMessage } from "../core/message.js";
 import { formatDuration } from "./format.js";
 import { findDelivery } from "./messages.js";
@@ -36,37 +33,6 @@ export const findCauses = ({ from, to }: Scene, { faults }: Recording): readonly
     ({ begin, end }) =>
       !begin.isUninterpreted && begin.index < to && (end?.index ?? Infinity) > from,
   );
-
-/** Lists all faults of the scene in their order, or else the last one before it. */
-export function describeCauses(scene: Scene, recording: Recording): Sentence {
-  const causes = findCauses(scene, recording);
-  if (causes.length === 0) {
-    const earlier = findCauses({ from: -1, to: scene.to }, recording);
-    const [last] = earlier.toSorted((a, b) => b.end!.index - a.end!.index);
-    return last ? ["This was after the end of ", ...describeCause(last), "."] : [];
-  }
-
-  // The faults of a repeated trial have the same description.
-  const byText = new Map<string, Sentence[]>();
-  for (const cause of causes.map(describeCause)) addTo(byText, sentenceText(cause), cause);
-
-  const listed = [...byText.values()].flatMap((same, i) => [
-    i === 0 ? "" : ", ",
-    ...same[0]!,
-    same.length === 1 ? "" : ` ${same.length} times`,
-  ]);
-  return ["Faults in that time: ", ...listed, "."];
-}
-
-/** Such as `the partition in the trial "leader isolated" (n1 cut off)`. */
-function describeCause(fault: RecordedFault): Sentence {
-  const { nodes = readTargets(fault.done), how = "hit" } = fault.away ?? {};
-  const { clients = null } = fieldsOf(fault.done);
-  const targets = isArray(clients) ? clients.map((client) => `client ${Number(client)}`) : nodes;
-  const effect = `${formatList(targets)} ${how}`;
-  const isNamed = fault.name.includes(`"${effect}"`);
-  return [faultPhrase(fault), targets.length === 0 || isNamed ? "" : ` (${effect})`];
-}
 
 const faultPhrase = ({ id, name }: Pick<RecordedFault, "id" | "name">): Phrase => ({
   kind: "fault",

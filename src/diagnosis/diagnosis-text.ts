@@ -5,13 +5,11 @@
 import { formatCount, formatTable, wrap } from "../../checker/base/text.js";
 import { drawOperations } from "../../checker/counterexample/picture.js";
 import { listOrderLines } from "../../checker/counterexample/steps.js";
-import type { ShownEdge, ShownTransaction } from "../../checker/isolation/details.js";
 import { describeVerdict, isEvidence, type RunVerdict } from "../../checker/judge.js";
-import { isPredicateStep } from "../../checker/model/signatures.js";
 import { excerptLog } from "../../checker/run/logs.js";
 import { joinSentences, sentenceText } from "../../checker/sentence.js";
-import { capitalize, escapeInvisible, formatOperation, truncate } from "./format.js";
-import type { StoryStep } from "./story.js";
+import { capitalize, escapeInvisible, formatTransactionSteps, truncate } from "./format.js";
+import type { StoryEvent, StoryStep } from "./story.js";
 import { explainTable, listTableCells, type TrialTable } from "./trial-table.js";
 import type { IllustratedViolation, Picture, Violation } from "./violations.js";
 
@@ -20,6 +18,7 @@ const PICTURE_LINES_MAX = 6;
 const TEXT_LINES_MAX = 6;
 const LOG_LINES_MAX = 3;
 const PROOF_LINES_MAX = 10;
+const STEPS_MAX = 15;
 
 const STACK_FRAME = /^\s*at /;
 
@@ -37,6 +36,12 @@ export const describeExample = ({ what, why }: Violation): string =>
  */
 export const describeRest = ({ meaning, circumstances, holds }: Violation): string =>
   [meaning, circumstances, holds].filter((text) => text !== "").join(" ");
+
+/** The faults of the last steps on one line, such as `Steps: 1. No fault. 2. n1 cut off.` */
+const describeSteps = (steps: readonly string[]): string =>
+  steps.length === 0
+    ? ""
+    : ["Steps:", ...steps.map((text, i) => `${i + 1}. ${text}`).slice(-STEPS_MAX)].join(" ");
 
 /** Describes the required checks that could not decide. They are shown beside any violation. */
 export const listUndecided = ({ verdicts, expectedChecks }: RunVerdict): readonly string[] =>
@@ -61,6 +66,7 @@ export function addFindings(
     return [
       `${capitalize(violation.title)}.`,
       describeExample(violation),
+      describeSteps(violation.steps),
       quoted,
       describeRest(violation),
     ];
@@ -72,90 +78,172 @@ export function addFindings(
   return { ...verdict, because };
 }
 
+/** Wraps a text. Keys and values come from the database, and may contain control characters. */
+const fill = (text: string, columns: number): readonly string[] =>
+  text === "" ? [] : wrap(escapeInvisible(text), columns);
+
+/** Like `fill`, but a long text loses its end. */
+function abridge(text: string, columns: number): readonly string[] {
+  const lines = fill(text, columns);
+  if (lines.length <= TEXT_LINES_MAX) return lines;
+  return [...lines.slice(0, TEXT_LINES_MAX - 1), "… see the HTML report"];
+}
+
+/** Puts an empty line after each paragraph that has any lines. */
+const separate = (...paragraphs: readonly (readonly string[])[]): readonly string[] =>
+  paragraphs.flatMap((lines) => (lines.length === 0 ? [] : [...lines, ""]));
+
 /**
- * Formats each defect with its picture, in lines of at most `columns` characters. By default the
- * defects have numbered titles only if there are several.
+ * The short text of the most harmful defect, in lines of at most `columns` characters: its story,
+ * what that does not show by itself, and the log lines that may explain it. An empty line ends it.
  */
 export function formatFindings(
+  violations: readonly IllustratedViolation[],
+  columns: number,
+): readonly string[] {
+  const [first, ...others] = violations;
+  if (first === undefined) return [];
+
+  const { violation, picture, story } = first;
+  const conclusion = story?.isSelfEvident
+    ? sentenceText(violation.why)
+    : describeExample(violation);
+  const more =
+    others.length === 0
+      ? ""
+      : `This is the first of ${violations.length} defects. The report has the others.`;
+  return separate(formatStory(story?.steps ?? [], columns, STEPS_MAX), [
+    ...abridge(conclusion, columns),
+    ...(picture.kind === "log" ? drawPicture(picture, columns) : formatNewLines(first, columns)),
+    ...fill(more, columns),
+  ]);
+}
+
+/**
+ * Formats each defect in full: with its picture, its definition and its circumstances. By default
+ * the defects have numbered titles only if there are several.
+ */
+export function explainFindings(
   violations: readonly IllustratedViolation[],
   columns: number,
   hasTitles = violations.length > 1,
 ): readonly string[] {
   const indent = hasTitles ? "   " : "";
   const width = columns - indent.length;
-  // Keys and values come from the database, and may contain control characters.
-  const fill = (text: string): readonly string[] =>
-    text === "" ? [] : wrap(escapeInvisible(text), width);
-  const isLong = (text: string): boolean => fill(text).length > TEXT_LINES_MAX;
-  const abridge = (text: string): readonly string[] =>
-    isLong(text)
-      ? [...fill(text).slice(0, TEXT_LINES_MAX - 1), "… see the HTML report"]
-      : fill(text);
 
   return violations.flatMap((finding, i) => {
-    const { violation, story } = finding;
-    const drawing = drawFinding(finding, width);
-    const { why } = story ?? violation;
-    // The second part names the faults, so it is never abridged.
+    const { violation } = finding;
+    // What follows a long sentence may say that it is only an excerpt, so that is never abridged.
     const what = sentenceText(violation.what);
-    const example = isLong(what)
-      ? [...abridge(what), ...fill(sentenceText(why))]
-      : fill(describeExample({ ...violation, why }));
-    const lines = [
-      ...example,
-      ...(drawing.length === 0 ? [] : ["", ...drawing, ""]),
-      ...abridge(describeRest(violation)),
-    ];
+    const example =
+      fill(what, width).length > TEXT_LINES_MAX
+        ? [...abridge(what, width), ...fill(sentenceText(violation.why), width)]
+        : fill(describeExample(violation), width);
+    const drawing = drawFinding(finding, width);
+    const rest = [...abridge(describeRest(violation), width), ...formatNewLines(finding, width)];
+    const lines =
+      drawing.length === 0 ? separate([...example, ...rest]) : separate(example, drawing, rest);
     const heading = hasTitles ? [`${i + 1}. ${escapeInvisible(capitalize(violation.title))}`] : [];
-    return [
-      ...heading,
-      ...lines.map((line) => line && indent + line),
-      ...(lines.at(-1) === "" ? [] : [""]),
-    ];
+    return [...heading, ...lines.map((line) => line && indent + line)];
   });
 }
 
-/** The story of a finding and the picture of its operations, as far as it has them. */
+/** The whole story of a finding and the picture of its operations, as far as it has them. */
 export function drawFinding(
-  { violation, picture, story }: IllustratedViolation,
+  { picture, story }: IllustratedViolation,
   columns: number,
 ): readonly string[] {
-  const steps = formatStory(story?.steps ?? [], columns);
-  // A story shows a missed write in full. Other proofs may rest on how their operations overlap.
-  const drawn = story && violation.missed !== null ? [] : drawPicture(picture, columns);
-  return steps.length > 0 && drawn.length > 0 ? [...steps, "", ...drawn] : [...steps, ...drawn];
+  const steps = formatStory(story?.steps ?? [], columns, Infinity);
+  return separate(steps, drawPicture(picture, columns)).slice(0, -1);
+}
+
+/** The beginning of a log line up to its time of day, which would leave no room for the message. */
+const TIMESTAMP = /^.{0,40}?\d\d:\d\d:\d\d[\w.,:+\]-]*\s+(?=\S)/;
+
+/** Each line begins with its file and number, so that the reader can look up what is cut off. */
+function formatNewLines(
+  { newLines = [] }: IllustratedViolation,
+  columns: number,
+): readonly string[] {
+  const lines = newLines.flatMap(({ source, text, count }) => {
+    const times = count === 1 ? "" : `  (${formatCount(count, "time")})`;
+    const line = escapeInvisible(
+      `${source}  ${text.replace(TIMESTAMP, "").replaceAll(/\s+/g, " ")}`,
+    );
+    return `  ${truncate(line, columns - 2 - times.length)}${times}`;
+  });
+  return lines.length === 0 ? [] : ["New in the logs:", ...lines];
 }
 
 /**
- * Formats a paragraph for each step. An operation of the proof gets a marked line of its own, but
- * those in the middle of a long proof are only counted.
+ * Formats the faults of each step on the left, and what happened in it on the right. If there are
+ * more than `stepsMax` steps, the earliest of those without a part of the proof are only counted.
  */
-function formatStory(steps: readonly StoryStep[], columns: number): readonly string[] {
-  const margin = 4;
-  const proof = steps.flatMap(({ events }) => events).filter(({ kind }) => kind === "proof");
+function formatStory(
+  steps: readonly StoryStep[],
+  columns: number,
+  stepsMax: number,
+): readonly string[] {
+  const isProof = ({ kind }: StoryEvent): boolean => kind === "proof";
+  const proof = steps.flatMap(({ events }) => events.filter(isProof));
   const middle = new Set(proof.slice(PROOF_LINES_MAX / 2, -PROOF_LINES_MAX / 2));
+  const folded = steps
+    .filter(({ events }) => events.every((event) => !isProof(event) || middle.has(event)))
+    .slice(0, Math.max(0, steps.length - stepsMax));
 
-  return steps.flatMap(({ faults, summary, events }, i) => {
-    const parts = [{ mark: `${i + 1}. `, text: `${sentenceText(faults)} ${summary}`.trim() }];
-    const omitted = events.filter((event) => middle.has(event));
-    const gap = `… ${formatCount(omitted.length, "more operation")} of the proof: see the HTML report`;
-    for (const event of events) {
-      if (event === omitted[0]) parts.push({ mark: "> ", text: gap }, { mark: "", text: "" });
-      if (middle.has(event)) continue;
+  const margin = `${steps.length}. `.length;
+  const rows = steps.map((step, i) => ({
+    step,
+    left: fill(sentenceText(step.faults), columns - margin).map(
+      (line, row) => (row === 0 ? `${i + 1}. ` : "").padStart(margin) + line,
+    ),
+    right: listStepTexts(step, middle),
+  }));
 
-      const { kind, text } = event;
-      if (kind === "proof") parts.push({ mark: "> ", text }, { mark: "", text: "" });
-      else if (kind === "note") parts.at(-1)!.text += ` ${text}`;
+  // Faults that would leave too little room beside them get their line to themselves.
+  const widths = rows.map(({ left, right }) => (right.length === 0 ? 0 : left.at(-1)!.length + 2));
+  const gutter = Math.max(margin + 2, ...widths.filter((width) => width <= columns / 2));
+
+  return rows.flatMap(({ step, left, right }, i) => {
+    if (folded.includes(step)) {
+      if (folded.includes(steps[i - 1]!)) return [];
+
+      const next = steps.findIndex((later, j) => j > i && !folded.includes(later));
+      const count = formatCount((next < 0 ? steps.length : next) - i, "more step");
+      return `${"… ".padStart(margin)}${count}: see the HTML report`;
     }
 
-    return parts
-      .filter(({ text }) => text !== "")
-      .flatMap(({ mark, text }) =>
-        wrap(escapeInvisible(text), columns - margin).map(
-          (line, row) => (row === 0 ? mark : "").padStart(margin) + line,
-        ),
-      );
+    const lines = right.flatMap((text) => fill(text, columns - gutter));
+    const beside = widths[i]! <= gutter ? (lines.shift() ?? "") : "";
+    return [
+      ...left.slice(0, -1),
+      (left.at(-1)!.padEnd(gutter) + beside).trimEnd(),
+      ...lines.map((line) => " ".repeat(gutter) + line),
+    ];
   });
+}
+
+/**
+ * The paragraphs of a step. An operation of the proof gets one of its own, but those in the `middle`
+ * of a long proof are only counted.
+ */
+function listStepTexts(
+  { summary, events }: StoryStep,
+  middle: ReadonlySet<StoryEvent>,
+): readonly string[] {
+  const omitted = events.filter((event) => middle.has(event));
+  const gap = `… ${formatCount(omitted.length, "more operation")} of the proof: see the HTML report`;
+
+  const texts = [summary];
+  for (const event of events) {
+    const { kind, text, objection } = event;
+    if (event === omitted[0]) texts.push(gap, "");
+    if (middle.has(event)) continue;
+
+    if (kind === "proof") texts.push(objection ? `${text}  <- ${objection}` : text, "");
+    else if (kind === "note") texts.push(`${texts.pop()} ${text}`.trim());
+  }
+  return texts.filter((text) => text !== "");
 }
 
 /** Formats the table of trials and its note, followed by an empty line. */
@@ -171,22 +259,20 @@ export function formatTrialTable(table: TrialTable | null): readonly string[] {
 }
 
 /**
- * Formats a transaction in one line, with only its steps on the keys of the anomaly, if it has any.
+ * Formats the columns of the table that decide the verdict and have any answer. They need no note.
+ * An empty line follows.
  */
-function formatTransaction(
-  { name, process, type, value }: ShownTransaction,
-  edges: readonly ShownEdge[],
-  columns: number,
-): string {
-  const keys = new Set(edges.map(({ key }) => JSON.stringify(key)));
-  const relevant = value.filter(([f, key]) => isPredicateStep(f) || keys.has(JSON.stringify(key)));
-  const shown = relevant.length === 0 ? value : relevant;
+export function formatBriefTable(table: TrialTable | null): readonly string[] {
+  if (table === null) return [];
 
-  // The name of the transaction stands in the place of the operation's, which is therefore empty.
-  const who = `  ${name}  client ${process}: `;
-  return escapeInvisible(
-    who + formatOperation({ f: "", type, value: shown }, columns - who.length).trimStart(),
+  const cells = listTableCells(table);
+  const isShown = cells[0]!.map(
+    (_, i) =>
+      table.columns[i - 1]?.isRequired !== false &&
+      cells.slice(1).some((row) => !row[i]!.startsWith("?")),
   );
+  const rows = cells.map((row) => row.filter((_, i) => isShown[i]).map(escapeInvisible));
+  return separate(rows[0]!.length > 1 ? formatTable(rows) : []);
 }
 
 /** Draws a picture as a few lines of text. A picture that is too large points to the report. */
@@ -200,7 +286,12 @@ export function drawPicture(picture: Picture, columns: number): readonly string[
   }
 
   if (picture.kind === "transactions") {
-    const lines = picture.transactions.map((txn) => formatTransaction(txn, picture.edges, columns));
+    const lines = picture.transactions.map((txn) => {
+      const who = `  ${txn.name}  client ${txn.process}: `;
+      return escapeInvisible(
+        who + formatTransactionSteps(txn, picture.edges, columns - who.length),
+      );
+    });
     if (lines.length <= PICTURE_LINES_MAX) return lines;
 
     const shown = lines.slice(0, PICTURE_LINES_MAX - 1);

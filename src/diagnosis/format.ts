@@ -11,6 +11,7 @@ import {
 import { labelByActor } from "../../checker/counterexample/picture.js";
 import type { Json } from "../../checker/history/event.js";
 import { clientOf, type Operation } from "../../checker/history/operation.js";
+import type { ShownEdge, ShownTransaction } from "../../checker/isolation/details.js";
 import type { ShownOperation } from "../../checker/linearizability/details.js";
 import { isPredicateStep, returnsValue, signatureOf } from "../../checker/model/signatures.js";
 import { markKey } from "../../checker/sentence.js";
@@ -68,6 +69,8 @@ export const formatOperation = (
     return `cas ${formatValue(from, width)} → ${formatValue(to, width)}`;
   }
 
+  if (op.f === "write" && op.value === null) return "delete";
+
   const byActor = labelByActor(op.f, op.value);
   if (byActor !== null) return byActor;
 
@@ -75,6 +78,18 @@ export const formatOperation = (
   const width = Math.max(VALUE_WIDTH_MIN, max - f.length - 1);
   return op.value === null ? f : `${f} ${formatJson(op.value, width)}`;
 };
+
+/** Formats the steps of a transaction: only those on the keys of the anomaly, if it has any. */
+export function formatTransactionSteps(
+  { type, value }: ShownTransaction,
+  edges: readonly ShownEdge[],
+  max: number,
+): string {
+  const keys = new Set(edges.map(({ key }) => JSON.stringify(key)));
+  const relevant = value.filter(([f, key]) => isPredicateStep(f) || keys.has(JSON.stringify(key)));
+  const shown = relevant.length === 0 ? value : relevant;
+  return formatOperation({ f: "", type, value: shown }, max).trimStart();
+}
 
 /** Whether an operation has no argument, so that its result is shown instead. */
 const showsAnswer = (f: string): boolean =>

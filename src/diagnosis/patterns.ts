@@ -5,6 +5,7 @@
 
 import type { CheckerName } from "../../checker/checker-names.js";
 import { CONSISTENCY_NAMES } from "../../checker/consistency/models.js";
+import type { DefinedPattern, Pattern } from "../../checker/pattern.js";
 import { RETRY_HINT } from "../../checker/sentence.js";
 import { MODEL_MEANINGS } from "./meanings.js";
 
@@ -210,48 +211,47 @@ const PATTERNS = new Map<string, Words>(
     "wrong reply": ["a reply did not match its request", "an echo returns something else"],
     "protocol violation": ["a node broke the protocol", "it sends a message that is not allowed"],
     "too many failures": ["too many operations failed", "fewer succeed than the test requires"],
-  }),
+  } satisfies Record<DefinedPattern, Words>),
 );
 
 /** The pattern of each checker that finds only one kind of defect. */
-const OF_CHECKER = new Map(
-  Object.entries({
-    intact: "changed data",
-    robust: "harmful data",
-    fresh: "stale read",
-    durable: "lost write",
-    converges: "diverged replicas",
-    linearizable: "no order",
-    recovered: "no service",
-    echo: "wrong reply",
-    kafka: "wrong messages",
-    log: "wrong messages",
-    protocol: "protocol violation",
-    bank: "wrong total",
-    queue: "queue out of order",
-    "total-queue": "wrong elements",
-    counter: "wrong count",
-    "pn-counter": "wrong count",
-    "eventual-counter": "wrong count",
-    set: "wrong elements",
-    "set-full": "wrong elements",
-    "eventual-set": "wrong elements",
-    "long-fork": "long fork",
-    "causal-reverse": "causal reverse",
-    monotonic: "non-monotonic value",
-    "unique-ids": "duplicate id",
-    watch: "wrong changes",
-    lock: "broken mutual exclusion",
-    jobs: "mishandled job",
-    available: "too many failures",
-  } satisfies { [checker in CheckerName]?: string }),
-);
+const OF_CHECKER: { readonly [checker in CheckerName]?: Pattern } = {
+  intact: "changed data",
+  robust: "harmful data",
+  fresh: "stale read",
+  durable: "lost write",
+  converges: "diverged replicas",
+  linearizable: "no order",
+  recovered: "no service",
+  echo: "wrong reply",
+  kafka: "wrong messages",
+  log: "wrong messages",
+  protocol: "protocol violation",
+  bank: "wrong total",
+  queue: "queue out of order",
+  "total-queue": "wrong elements",
+  counter: "wrong count",
+  "pn-counter": "wrong count",
+  "eventual-counter": "wrong count",
+  set: "wrong elements",
+  "set-full": "wrong elements",
+  "eventual-set": "wrong elements",
+  "long-fork": "long fork",
+  "causal-reverse": "causal reverse",
+  monotonic: "non-monotonic value",
+  "unique-ids": "duplicate id",
+  watch: "wrong changes",
+  lock: "broken mutual exclusion",
+  jobs: "mishandled job",
+  available: "too many failures",
+};
 
 /**
  * The one kind of defect that a checker finds. The result is null for other checkers, such as those
  * of users.
  */
-export const findPattern = (checker: CheckerName): string | null => OF_CHECKER.get(checker) ?? null;
+export const findPattern = (checker: CheckerName): Pattern | null =>
+  Object.hasOwn(OF_CHECKER, checker) ? OF_CHECKER[checker]! : null;
 
 /**
  * The title and the definition of a pattern. An unknown pattern is its own title, and has no

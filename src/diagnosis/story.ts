@@ -1,39 +1,65 @@
 /**
- * The story of a violation in a walk: numbered steps, with the faults and the answers of each.
+ * The story of a violation: numbered steps, with the faults and the answers of each.
  *
- * A walk has so few requests that all of it can be shown, up to the violation. The steps come from
- * the history and not from the plan, so they have only what really happened.
+ * It begins with the trial in which the proof begins, and ends with the violation. The steps come
+ * from the history and not from the plan, so they have only what really happened.
  */
 
-import { isArray, type Json } from "../../checker/base/json.js";
+import { isArray, type Json, sameJson } from "../../checker/base/json.js";
+import { countBelow, countEach } from "../../checker/base/lists.js";
 import { formatCount } from "../../checker/base/text.js";
 import { shortenFiller } from "../../checker/edge-cases.js";
-import { findAnsweringNode, findOperation, type History } from "../../checker/history/operation.js";
+import {
+  describeAnsweringNode,
+  endOf,
+  findAnsweringNode,
+  findOperation,
+  type History,
+  type Operation,
+} from "../../checker/history/operation.js";
+import { columnsOf } from "../../checker/history/operation-columns.js";
 import type { ShownOperation } from "../../checker/linearizability/details.js";
+import { valueWritten } from "../../checker/model/register.js";
+import { listLeaderChanges } from "../../checker/run/leaders.js";
+import { findTakeover, listOutages } from "../../checker/run/outages.js";
 import {
   fieldsOf,
   listTrials,
   type RecordedTrial,
   readRunRecord,
 } from "../../checker/run/run-record.js";
-import type { Sentence } from "../../checker/sentence.js";
+import { finishSentence, markKey, type Phrase, type Sentence } from "../../checker/sentence.js";
 import { readCutLinks, readTargets } from "../../nemesis/absent-nodes.js";
 import { Encoding } from "../core/encoding.js";
 import type { TestSpec } from "../core/test-spec.js";
 import { groupCuts } from "./cuts.js";
 import {
   formatDuration,
+  formatKey,
   formatList,
   formatOperation,
+  formatTransactionSteps,
   toShownOperation,
   truncate,
 } from "./format.js";
 import { collectFaults, type RecordedFault } from "./spans.js";
-import type { Example, Placed } from "./symptoms.js";
+import type { Example, Picture, Placed } from "./symptoms.js";
+
+export interface Story {
+  readonly steps: readonly StoryStep[];
+  /** When the violation was complete, in nanoseconds since the start of the run. */
+  readonly endTime: number;
+  /** Walks have so few requests that the steps have them all. Other stories have only the proof. */
+  readonly isWalk: boolean;
+  /** Whether the last event shows by itself what is wrong, so that no sentence has to say it. */
+  readonly isSelfEvident: boolean;
+}
 
 export interface StoryStep {
   /** When the step began, in nanoseconds since the start of the run. */
   readonly time: number;
+  /** The index of the event from which its faults were in effect. */
+  readonly index: number;
   /** All faults of the step. Those of the step before have ended, unless they are named again. */
   readonly faults: Sentence;
   /** Names versions that have changed, and counts the writes outside of the proof. It may be empty. */
@@ -58,119 +84,155 @@ export interface StoryEvent {
   readonly text: string;
   /** The index of the invocation, if the event is about a request of a client. */
   readonly operation?: number;
+  /** Set for the answer that is wrong, such as `expected 3`. */
+  readonly objection?: string;
 }
 
 /** More requests would not fit on a page. Those outside of the proof are then only counted. */
 const REQUESTS_MAX = 2000;
 
-/** Lists the steps that led to an occurrence. Returns null unless its proof lies within walks. */
-export function listStorySteps(
-  occurrence: Placed & Pick<Example, "operations" | "picture" | "span">,
-  history: History,
-  config: TestSpec | null,
-): readonly StoryStep[] | null {
-  const { trial, key, operations: proof, picture, span = occurrence } = occurrence;
-  if (trial === null) return null;
+/** An occurrence together with what is shown of it. */
+type Shown = Placed & Pick<Example, "operations" | "picture" | "span">;
 
-  // What one walk has left behind may show only in a later one.
-  const beginning = Math.min(occurrence.from, span.from, ...proof);
-  const earlier = listTrials(history).filter((one) => one.from <= trial.from);
-  const first = earlier.findLastIndex((one) => one.from <= beginning);
-  const walks = earlier.slice(first);
-  if (first < 0 || !walks.every(({ isWalk }) => isWalk)) return null;
+/**
+ * Tells what led to an occurrence. Returns null if that is about the whole run, as a missed limit
+ * is, or if the history is from another tool that may have injected faults without recording them.
+ */
+export function tellStory(shown: Shown, history: History, config: TestSpec | null): Story | null {
+  const { operations: proof, span = shown.trial === null ? null : shown } = shown;
+  if (span === null) return null;
 
-  const { from } = walks[0]!;
-  const isOfStep = (event: number): boolean =>
-    walks.some((walk) => walk.from < event && event < walk.stopped);
-
-  // A read-back of all keys at once is not among the operations of the history.
-  const drawn = picture.kind === "intervals" ? picture.operations : [];
+  // What one trial has left behind may show only in a later one.
   const ends = proof.map((invoked) => findOperation(history, invoked)?.completed ?? invoked);
-  const to = Math.max(occurrence.to, span.to, ...ends);
-  const requests = history.operations
-    .filter(({ invoked }) => from < invoked && invoked <= to)
-    .filter((op) => isOfStep(op.invoked) || op.key === key || proof.includes(op.invoked))
-    .map(toShownOperation)
-    .concat(drawn.filter(({ isReadBack }) => isReadBack));
+  const to = Math.max(span.to, ...ends);
+  const earlier = listTrials(history).filter((trial) => trial.from < to);
+  const first = earlier.findLastIndex((trial) => trial.from <= Math.min(span.from, ...proof));
+  const trials = earlier.slice(Math.max(0, first));
+  const { from, fromMs } = earlier[first] ?? { from: -1, fromMs: 0 };
 
-  const { nodes, edgeCases, hasBareKeys } = readRunRecord(history)!;
-  const faults = collectFaults(history)
-    .filter(({ begin }) => from < begin.index && begin.index < to)
-    .filter(({ done }) => !("nothing" in fieldsOf(done)))
+  const recorded = collectFaults(history).filter(
+    ({ begin }) => from < begin.index && begin.index < to,
+  );
+  const faults = recorded
+    .filter(({ begin, done }) => !begin.isUninterpreted && !("nothing" in fieldsOf(done)))
     .toSorted((a, b) => Number(a.kind === "delay") - Number(b.kind === "delay"));
+  if (trials.length === 0 || (history.run === undefined && faults.length === 0)) return null;
+
+  const isWalk = first >= 0 && trials.every((trial) => trial.isWalk);
+  const extent = { from, fromMs, to, trials, isWalk };
+  const { requests, noted } = chooseRequests(shown, extent, history);
 
   // An answer of the proof ends a step too, so that it is never shown after a fault that followed it.
-  const bounds = requests.flatMap(({ invoked, completed, type }) =>
-    proof.includes(invoked) && type !== "info" ? [invoked, completed!] : invoked,
-  );
-  const starts = findStepStarts({ walks, to }, faults, bounds);
+  const bounds = requests
+    .filter(({ invoked }) => proof.includes(invoked))
+    .flatMap(({ invoked, completed, type }) => (type === "info" ? invoked : [invoked, completed!]));
+  const starts = findStepStarts(extent, faults, bounds, history);
   const findStep = (index: number): number => starts.findLastIndex((one) => one.index <= index);
 
-  const noted = chooseNoted(
-    requests.filter((op) => key !== null && op.key === key),
-    proof,
-  );
-  // An encoding depends on the first value of each key, so it gets the requests in their order.
-  const encoding = new Encoding(config?.database.keyPrefix, edgeCases, { hasBareKeys });
+  const describeSent = createSentDescriber(requests, history, config);
   const answers = requests.map((op): StoryEvent => {
-    const isProof = proof.includes(op.invoked);
     const isLater = (op.completed ?? Infinity) > to;
     const isOpen = op.type === "info" || isLater;
     const index = isOpen ? op.invoked : op.completed!;
 
     let kind: StoryEvent["kind"] = isOpen ? "open" : "acknowledged";
-    if (isProof) kind = "proof";
+    if (proof.includes(op.invoked)) kind = "proof";
     else if (noted.includes(op)) kind = "note";
     else if (op.f === "read" || op.type === "fail") kind = "other";
 
     // What became of a request after the end of the story is not known within it.
     const seen: ShownOperation = isLater ? { ...op, type: "info", redirectedTo: undefined } : op;
-    const answer = describeAnswer(seen, encoding);
     const sentIn = findStep(op.invoked);
+    const remarks = [
+      ...describeSent(op, op.invoked === proof[0]),
+      ...(sentIn === findStep(index) ? [] : [`asked in step ${sentIn + 1}`]),
+    ];
+    const answer = describeAnswer(seen, shown.picture);
     return {
       index,
       time: isOpen ? op.start : op.end!,
       node: findAnsweringNode(seen),
       kind,
-      text: sentIn === findStep(index) ? `${answer}.` : `${answer} (asked in step ${sentIn + 1}).`,
+      text: remarks.length === 0 ? `${answer}.` : `${answer} (${remarks.join("; ")}).`,
       operation: op.isReadBack ? undefined : op.invoked,
+      objection: op.invoked === proof.at(-1) ? describeExpected(op, shown, history) : undefined,
     };
   });
-  const notes = listNotes(history, faults).filter(({ index }) => index <= to);
+  const notes = listNotes(history, faults).filter(({ index }) => from < index && index <= to);
   const events = [...answers, ...notes].toSorted((a, b) => a.index - b.index);
 
   const hasRegisters = requests.every(({ f }) => ["read", "write", "cas"].includes(f));
   const hasVersions = config?.nemesis.faults.includes("upgrade") === true;
   const versions = starts.map(({ last }) => (hasVersions ? describeVersions(history, last) : ""));
-  return starts.map(({ index, time, last }, step) => {
+  const trialNames = starts.map(({ last }) => nameTrial(history, last));
+  const noun = recorded.some(({ begin }) => begin.isUninterpreted) ? "known fault" : "fault";
+  const steps = starts.map((start, step): StoryStep => {
     const own = events.filter((event) => findStep(event.index) === step);
-    const shown = own.filter(
+    const listed = own.filter(
       ({ kind }) => requests.length <= REQUESTS_MAX || kind === "proof" || kind === "note",
     );
-    const phrases = faults
-      .filter(({ begin }) => begin.index <= last)
-      .filter((fault) => fault.begin.index >= index || findRevert(fault).index > last)
-      .filter((fault) => fault.begin.index >= index || !isSuperseded(fault, faults, last))
-      .map((fault) => {
-        const text = describeState(fault, nodes, findRevert(fault).index <= last);
-        return { kind: "fault", id: fault.id, text } as const;
-      });
-    const listed = phrases.flatMap((phrase, i) => [phrase, i < phrases.length - 1 ? ", " : "."]);
+    const states = describeStates(start, faults, history);
+    const none = step === 0 ? `No ${noun}` : `All ${noun}s end`;
+    const trial = trialNames[step] === trialNames[step - 1] ? "" : trialNames[step];
     const changed = versions[step] === versions[step - 1] ? "" : versions[step];
-    const none = step === 0 ? "No fault." : "All faults end.";
     return {
-      time,
-      faults: listed.length > 0 ? listed : [none],
+      time: start.time,
+      index: start.last,
+      faults: finishSentence([...(states.length > 0 ? states : [none]), trial!]),
       summary: `${changed} ${countWrites(own, hasRegisters ? "write" : "request")}`.trim(),
-      events: shown,
-      omitted: own.length - shown.length,
+      events: listed,
+      omitted: own.length - listed.length,
     };
   });
+
+  const isExit = readRunRecord(history)?.exits.some(({ index }) => index === to) === true;
+  const isSelfEvident = isExit || answers.some(({ objection }) => objection !== undefined);
+  const endTime =
+    history.run?.find(({ index }) => index === to)?.time ??
+    Math.max(steps.at(-1)!.time, events.at(-1)?.time ?? 0);
+  return { steps, endTime, isWalk, isSelfEvident };
+}
+
+/** The part of the history that a story covers. */
+interface Extent extends Pick<RecordedTrial, "from" | "fromMs" | "to">, Pick<Story, "isWalk"> {
+  readonly trials: readonly RecordedTrial[];
+}
+
+/** Lists the requests of a story. Those among them that are `noted` are shown besides the proof. */
+function chooseRequests(
+  { key, operations: proof, picture }: Shown,
+  { from, to, trials, isWalk }: Extent,
+  { operations }: History,
+) {
+  const isOfWalk = (event: number): boolean =>
+    isWalk && trials.some((walk) => walk.from < event && event < walk.stopped);
+  const isOfKey = (op: Pick<Operation, "key">): boolean => key !== null && op.key === key;
+
+  // A read-back of all keys at once is not among the operations of the history.
+  const drawn = picture.kind === "intervals" ? picture.operations : [];
+  const related = operations
+    .filter(({ invoked }) => from < invoked && invoked <= to)
+    .filter((op) => isOfWalk(op.invoked) || isOfKey(op) || proof.includes(op.invoked))
+    .map(toShownOperation)
+    .concat(drawn.filter(({ isReadBack }) => isReadBack));
+
+  const noted = chooseNoted(related.filter(isOfKey), proof);
+  const requests = related.filter(
+    (op) => isWalk || noted.includes(op) || proof.includes(op.invoked),
+  );
+  return { requests, noted };
+}
+
+/** Such as ` (trial "leader isolated")`. Empty for a walk, and for the only trial of a run. */
+function nameTrial(history: History, at: number): string {
+  const trials = listTrials(history);
+  const trial = trials.findLast(({ from }) => from <= at);
+  return trial === undefined || trial.isWalk || trials.length < 2 ? "" : ` (trial "${trial.name}")`;
 }
 
 /**
- * Chooses the requests for the key that are shown besides the proof. A read just before the end of
- * the proof narrows down when the key went wrong. Without a proof, the last writes stand in for it.
+ * Chooses the requests for the key that are shown besides the proof. The last read with another
+ * answer narrows down when the key went wrong. Without a proof, the last writes stand in for it.
  */
 function chooseNoted(ofKey: readonly ShownOperation[], proof: readonly number[]) {
   if (proof.length === 0) {
@@ -181,7 +243,10 @@ function chooseNoted(ofKey: readonly ShownOperation[], proof: readonly number[])
   const between = ofKey.filter(
     ({ type, invoked, completed }) => type === "ok" && previous < invoked && completed! < last!,
   );
-  const read = between.findLast(({ f }) => f === "read");
+  const wrong = ofKey.find(({ invoked }) => invoked === last);
+  const read = between.findLast(
+    ({ f, value }) => f === "read" && !sameJson(value, wrong?.value ?? null),
+  );
 
   // Without the write before it, that read would seem to return a value from nowhere.
   const write =
@@ -210,47 +275,100 @@ function isSuperseded(fault: RecordedFault, faults: readonly RecordedFault[], at
   return links.every(({ from, to }) => cutLater.some((cut) => cut.from === from && cut.to === to));
 }
 
+/** A step begins at the event `index`. `last` is the last change of the faults that belongs to it. */
+interface StepStart {
+  readonly index: number;
+  readonly time: number;
+  last: number;
+}
+
 /**
- * A step begins when the faults change. Changes without one of the events `bounds` between them
- * belong to one step, and `last` is the last of them. The end of a pause is an event within a step.
+ * A step begins when the faults change. Changes belong to one step if neither a request nor one of
+ * the events `bounds` lies between them. The end of a pause is an event within a step.
  */
 function findStepStarts(
-  { walks, to }: { readonly walks: readonly RecordedTrial[]; readonly to: number },
+  { from, fromMs, to, trials }: Extent,
   faults: readonly RecordedFault[],
   bounds: readonly number[],
-) {
+  history: History,
+): readonly StepStart[] {
   const changes = [
     ...faults.map(({ begin }) => begin),
     ...faults
       .filter((fault) => fault.kind !== "pause")
       .filter((fault) => !isSuperseded(fault, faults, findRevert(fault).index))
       .map(findRevert),
-    ...walks.map(({ reverted, toMs }) => ({ index: reverted, time: toMs * 1e6 })),
+    ...trials.map(({ reverted, toMs }) => ({ index: reverted, time: toMs * 1e6 })),
   ].filter(({ index }) => index <= to);
 
-  const { from, fromMs } = walks[0]!;
-  const starts = [{ index: from, time: fromMs * 1e6, last: from }];
+  const { invoked } = columnsOf(history);
+  const starts: StepStart[] = [{ index: from, time: fromMs * 1e6, last: from }];
   for (const { index, time } of changes.toSorted((a, b) => a.index - b.index)) {
     const current = starts.at(-1)!;
-    const isNew = bounds.some((bound) => current.last < bound && bound < index);
+    const isNew =
+      countBelow(invoked, index) > countBelow(invoked, current.last) ||
+      bounds.some((bound) => current.last < bound && bound < index);
     if (isNew) starts.push({ index, time, last: index });
     else current.last = index;
   }
-  return starts;
+
+  // The end of a trial changes nothing if its faults have ended before.
+  const hasFaults = (start: StepStart): boolean => listInEffect(start, faults).length > 0;
+  return starts.filter((start, i) => i === 0 || hasFaults(start) || hasFaults(starts[i - 1]!));
+}
+
+/** The faults that began with a step, and the earlier ones that still matter in it. */
+const listInEffect = ({ index, last }: StepStart, faults: readonly RecordedFault[]) =>
+  faults
+    .filter(({ begin }) => begin.index <= last)
+    .filter(
+      (fault) =>
+        fault.begin.index >= index ||
+        (findRevert(fault).index > last && !isSuperseded(fault, faults, last)),
+    );
+
+/** Lists the faults of a step, with commas between them. Repetitions are counted. */
+function describeStates(
+  start: StepStart,
+  faults: readonly RecordedFault[],
+  history: History,
+): Sentence {
+  const nodes = readRunRecord(history)?.nodes ?? [];
+  const phrases = listInEffect(start, faults).map((fault) => {
+    const state = describeState(fault, nodes, findRevert(fault).index <= start.last);
+    const lack = fieldsOf(fault.done)["action"] === fault.kind ? "success" : "effect";
+    return {
+      id: fault.id,
+      text: fault.isEffective === false ? `${state} (without ${lack})` : state,
+    };
+  });
+
+  return [...countEach(phrases.map(({ text }) => text))].flatMap(([text, times], i): Phrase[] => [
+    ...(i === 0 ? [] : [", "]),
+    { kind: "fault", id: phrases.find((phrase) => phrase.text === text)!.id, text },
+    ...(times === 1 ? [] : [` ${times} times`]),
+  ]);
 }
 
 /** Describes a fault in a few words. `isOver` is set if it ended before any request of its step. */
 function describeState(fault: RecordedFault, nodes: readonly string[], isOver: boolean): string {
   const { kind, done, name } = fault;
-  const { latencyMs, action, damage, failure, to } = fieldsOf(done);
-  const targets = formatList(readTargets(done).toSorted());
-  if (kind === "kill") return `${targets} ${isOver ? "killed and restarted" : "killed"}`;
-  if (kind === "pause") return `${targets} paused`;
-  if (fieldsOf(damage)["kind"] === "lose-unsynced") return `power failure of ${targets}`;
-  if (fieldsOf(failure)["kind"] === "slow") return `slow disks at ${targets}`;
-  if (kind === "upgrade") return `${targets} ${to === "previous" ? "downgraded" : "upgraded"}`;
-  if (action === kind) {
-    return `${targets} gets the action ${kind}${fault.isEffective === false ? " (without success)" : ""}`;
+  const { latencyMs, action, damage, failure, to, signal, flap, clients = null } = fieldsOf(done);
+  const targets = formatList(
+    isArray(clients)
+      ? clients.map((client) => `client ${Number(client)}`)
+      : readTargets(done).toSorted(),
+  );
+
+  if (targets !== "") {
+    const killed = signal === "SIGTERM" ? "shut down" : "killed";
+    if (kind === "kill") return `${targets} ${killed}${isOver ? " and restarted" : ""}`;
+    if (kind === "pause") return `${targets} paused`;
+    if (kind === "wipe") return `${targets} wiped`;
+    if (fieldsOf(damage)["kind"] === "lose-unsynced") return `power failure of ${targets}`;
+    if (fieldsOf(failure)["kind"] === "slow") return `slow disks at ${targets}`;
+    if (kind === "upgrade") return `${targets} ${to === "previous" ? "downgraded" : "upgraded"}`;
+    if (action === kind) return `${targets} gets the action ${kind}`;
   }
 
   const cuts = groupCuts(readCutLinks(done)).map(({ left, right, canSend, canReceive }) => {
@@ -260,8 +378,13 @@ function describeState(fault: RecordedFault, nodes: readonly string[], isOver: b
     if (canReceive) return `${formatList(left)} cannot send${peers("to")}`;
     return `${formatList(left)} cut off${peers("from")}`;
   });
-  const other = typeof latencyMs === "number" ? `${formatDuration(latencyMs)} delay` : name;
-  return (cuts.join(", ") || other) + (isOver ? " briefly" : "");
+  const what = typeof latencyMs === "number" ? `${formatDuration(latencyMs)} delay` : name;
+  const other = targets === "" ? what : `${what} (${targets})`;
+  return (
+    (cuts.join(", ").replaceAll("client:", "client ") || other) +
+    (flap ? " repeatedly" : "") +
+    (isOver ? " briefly" : "")
+  );
 }
 
 /** Says which version each node has at an event, in a cluster that began with the previous one. */
@@ -283,10 +406,11 @@ function describeVersions(history: History, at: number): string {
     .join(" ");
 }
 
-/** Lists when messages were held, and when nodes resumed or exited. */
+/** Lists when messages were held, and when nodes resumed, took over or exited. */
 function listNotes(history: History, faults: readonly RecordedFault[]): readonly StoryEvent[] {
-  const holds = history
-    .run!.filter(({ f }) => f === "held")
+  const { run = [] } = history;
+  const holds = run
+    .filter(({ f }) => f === "held")
     .map(({ index, time, value }) => {
       const { messages, passed } = fieldsOf(value);
       const count = formatCount(Number(messages), "message");
@@ -297,68 +421,117 @@ function listNotes(history: History, faults: readonly RecordedFault[]): readonly
       return { index, time, node: null, text: `Links stop after ${count}${which}.` };
     });
   const resumes = faults
-    .filter(({ kind }) => kind === "pause")
+    .filter(({ kind, done }) => kind === "pause" && readTargets(done).length > 0)
     .map((fault) => {
       const { index, time } = findRevert(fault);
       const nodes = readTargets(fault.done).toSorted();
       const node = nodes.length === 1 ? nodes[0]! : null;
       return { index, time, node, text: `${formatList(nodes)} ${node ? "resumes" : "resume"}.` };
     });
-  const exits = readRunRecord(history)!.exits.map(({ index, time, node, status }) => ({
-    index,
-    time,
+  const leaders = listLeaderChanges(history).map(({ node, from, fromTime }) => ({
+    index: from,
+    time: fromTime,
     node,
-    text: `${node} ends (${status}).`,
+    text: `${node} is the new leader.`,
   }));
-  return [...holds, ...resumes, ...exits].map((note) => ({ ...note, kind: "note" }));
+  const takeovers = listOutages(history).flatMap((outage) => {
+    const served = outage.keys.served.find(({ index }) => index === findTakeover(outage));
+    if (served === undefined) return [];
+
+    const { index, node, ms } = served;
+    const text = `${node} serves in place of ${formatList(outage.nodes)}.`;
+    return { index, time: (outage.fromMs + ms) * 1e6, node, text };
+  });
+  const exits = (readRunRecord(history)?.exits ?? []).map(({ index, time, node, ...exit }) => {
+    const what = exit.state === "running" ? "exits by itself" : "does not start again";
+    return { index, time, node, text: `${node} ${what} (${exit.status}).` };
+  });
+  return [holds, resumes, leaders, takeovers, exits]
+    .flat()
+    .map((note) => ({ ...note, kind: "note" }));
 }
 
 const TEXT_LENGTH_MAX = 70;
-const quote = (json: Json): string =>
-  truncate(shortenFiller(JSON.stringify(json)), TEXT_LENGTH_MAX);
+const quote = (json: Json = null): string =>
+  json === null ? "nil" : truncate(shortenFiller(JSON.stringify(json)), TEXT_LENGTH_MAX);
 
-const formatSentKey = (key: string, encoding: Encoding): string =>
-  quote(encoding.encodeKey(key)).replace(/^"([\w…]+)"$/, "$1");
+/**
+ * All output spells keys and values as the history does. The function that this returns says what
+ * the database got instead, if a request had an edge case.
+ */
+function createSentDescriber(
+  requests: readonly ShownOperation[],
+  history: History,
+  config: TestSpec | null,
+): (op: ShownOperation, namesKey: boolean) => readonly string[] {
+  const { edgeCases = [], hasBareKeys } = readRunRecord(history) ?? {};
+  if (edgeCases.length === 0) return () => [];
 
-/** Names the keys of a sentence as they were sent, which is how the steps of a story name them. */
-export function useSentKeys(sentence: Sentence, history: History, keyPrefix?: string): Sentence {
-  const { edgeCases, hasBareKeys } = readRunRecord(history)!;
-  const encoding = new Encoding(keyPrefix, edgeCases, { hasBareKeys });
-  return sentence.map((phrase) => {
-    if (typeof phrase === "string" || phrase.kind !== "key") return phrase;
+  // An encoding depends on the first value of each key, which may precede the story.
+  const encoding = new Encoding(config?.database.keyPrefix, edgeCases, { hasBareKeys });
+  const plain = new Encoding(config?.database.keyPrefix, [], { hasBareKeys });
+  const keys = new Set(requests.map(({ key }) => key));
+  for (const { f, key, value } of history.operations) {
+    if (key === null || !keys.has(key)) continue;
 
-    const words = phrase.text.split(" ");
-    const at = words.indexOf(phrase.id);
-    if (at < 0) return phrase;
-    return { ...phrase, text: words.with(at, formatSentKey(phrase.id, encoding)).join(" ") };
-  });
+    const [first] = [value].flat().filter((one) => typeof one === "number");
+    if (f === "read" || first === undefined) continue;
+    encoding.encodeValue(key, first);
+    keys.delete(key);
+  }
+
+  return ({ f, key, value }, namesKey) => {
+    if (key === null) return [];
+
+    const written = f === "cas" && isArray(value) ? value[1]! : value;
+    const sentKey = encoding.encodeKey(key);
+    const sentValue = f === "write" || f === "cas" ? encoding.encodeValue(key, written) : written;
+    if (sentValue !== written) return [`sent as ${quote(sentValue)}`];
+    if (!namesKey || sentKey === plain.encodeKey(key)) return [];
+    return [`the key is sent as ${quote(sentKey)}`];
+  };
 }
 
-/** Says what a node made of a request, with the key and the values as the database knows them. */
-function describeAnswer(op: ShownOperation, encoding: Encoding): string {
+/** What a request should have got instead, if it has missed a write. */
+function describeExpected(
+  op: ShownOperation,
+  { miss, lost = miss?.write }: Placed,
+  { operations }: History,
+): string | undefined {
+  if (lost === undefined) return undefined;
+  if (op.f === "cas") return "expected a refusal";
+
+  const hasRival = operations.some(
+    (other) =>
+      other.key === lost.key &&
+      other.invoked !== lost.invoked &&
+      other.f !== "read" &&
+      other.type !== "fail" &&
+      other.invoked < op.completed! &&
+      (other.type === "info" || endOf(other) > lost.invoked),
+  );
+  return `expected ${quote(valueWritten(lost))}${hasRival ? " or newer" : ""}`;
+}
+
+/** Says what a node made of a request. */
+function describeAnswer(op: ShownOperation, picture: Picture): string {
   const { f, type, key, value } = op;
-  const node = findAnsweringNode(op) ?? "A node";
-  const name = formatSentKey(key ?? "", encoding);
-  const show = (recorded: Json = null): string => {
-    if (recorded === null) return "nil";
-    // All other output has the value of the history, so the reader must be able to match the two.
-    const sent = quote(encoding.encodeValue(key!, recorded));
-    return sent.includes(quote(recorded)) ? sent : `${sent} (stands for ${quote(recorded)})`;
-  };
+  const node = describeAnsweringNode(op) ?? "The database";
+  const name = key === null ? "its value" : markKey(formatKey(key));
+  const assignment = key === null ? quote(value) : `${name} = ${quote(value)}`;
+  if (f === "read" && type === "ok") return `${node} returns ${assignment}`;
 
-  let request = formatOperation(op, TEXT_LENGTH_MAX);
-  if (key !== null) {
-    if (f === "read" && type === "ok") return `${node} returns ${name} = ${show(value)}`;
-
-    if (f === "read") {
-      request = `a read of ${name}`;
-    } else if (f === "write") {
-      request = value === null ? `a delete of ${name}` : `${name} = ${show(value)}`;
-    } else if (f === "cas" && isArray(value)) {
-      request = `a cas of ${name} from ${show(value[0])} to ${show(value[1])}`;
-    } else {
-      request += ` on ${name}`;
-    }
+  let request = formatOperation(op, TEXT_LENGTH_MAX) + (key === null ? "" : ` on ${name}`);
+  if (f === "read") {
+    request = `a read of ${name}`;
+  } else if (f === "write") {
+    request = value === null ? `a delete of ${name}` : assignment;
+  } else if (f === "cas" && isArray(value)) {
+    request = `a cas of ${name} from ${quote(value[0])} to ${quote(value[1])}`;
+  } else if (picture.kind === "transactions") {
+    const txn = picture.transactions.find(({ invoked }) => invoked === op.invoked);
+    const steps = txn && formatTransactionSteps(txn, picture.edges, TEXT_LENGTH_MAX);
+    if (txn) request = `${txn.name} of client ${txn.process} (${steps})`;
   }
 
   if (type === "ok") return `${node} acknowledges ${request}`;

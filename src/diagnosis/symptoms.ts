@@ -13,6 +13,7 @@ import { addTo, countEach } from "../../checker/base/lists.js";
 import { formatCount } from "../../checker/base/text.js";
 import { type CheckerName, isAmong } from "../../checker/checker-names.js";
 import { findDetails, hasComparedDumps } from "../../checker/checks.js";
+import type { ConsistencyName } from "../../checker/consistency/models.js";
 import { completeWitness } from "../../checker/consistency/session.js";
 import { formatShort } from "../../checker/counterexample/counterexample.js";
 import {
@@ -39,6 +40,7 @@ import type {
   ShownOperation,
 } from "../../checker/linearizability/details.js";
 import { valueRead, valueWritten } from "../../checker/model/register.js";
+import type { Pattern } from "../../checker/pattern.js";
 import {
   describeMissingCopies,
   describePhantom,
@@ -69,7 +71,7 @@ import { endOfHistory, type RecordedFault } from "./spans.js";
 /** One kind of violation, as often as it occurred. */
 export interface Symptom {
   readonly checker: CheckerName;
-  readonly pattern: string;
+  readonly pattern: Pattern;
   /** Whether the test requires the property that this symptom violates. */
   readonly isRequired: boolean;
   /** The places where it occurred. There is at least one. */
@@ -161,7 +163,7 @@ export function listSymptoms(evidence: Evidence): readonly Symptom[] {
     model === undefined ? isRefuted("fresh") : isRefuted("linearizable") && REGISTER.test(model);
   const misses = hasMisses ? findMisses(evidence.history) : [];
   const readChecker = (["linearizable", "fresh"] as const).find(isRequired);
-  const groupMisses = (f: string, pattern: string, unit: string): Candidate => ({
+  const groupMisses = (f: string, pattern: Pattern, unit: string): Candidate => ({
     checker: readChecker ?? "fresh",
     pattern,
     isComplete: true,
@@ -225,9 +227,9 @@ type Candidate = Omit<Symptom, "isRequired">;
 
 function groupByPattern(
   checker: CheckerName,
-  located: readonly (readonly [pattern: string, occurrence: Occurrence])[],
+  located: readonly (readonly [pattern: Pattern, occurrence: Occurrence])[],
 ): readonly Candidate[] {
-  const groups = new Map<string, Occurrence[]>();
+  const groups = new Map<Pattern, Occurrence[]>();
   for (const [pattern, occurrence] of located) addTo(groups, pattern, occurrence);
   return [...groups].map(([pattern, occurrences]) => ({
     checker,
@@ -420,7 +422,7 @@ function listCounterexamples(
     .map((example) => addFailedWrite(example, history));
 
   // A read of a register is called stale only if the count of stale reads includes it.
-  const isUncounted = (pattern: string) => pattern.startsWith("stale") && REGISTER.test(model);
+  const isUncounted = (pattern: Pattern) => pattern.startsWith("stale") && REGISTER.test(model);
   return groupByPattern(
     "linearizable",
     examples.map(({ pattern, key, because, operations, longestOrder, wholeProof }) => [
@@ -480,7 +482,7 @@ function listAnomalies(evidence: Evidence): readonly Candidate[] {
   const located = anomalies.map((anomaly) => locateAnomaly(anomaly, evidence));
 
   // The checker counts by type, and a type may have examples of several patterns.
-  const countAll = (pattern: string): number => {
+  const countAll = (pattern: Pattern): number => {
     const types = anomalies.filter((_, i) => located[i]![0] === pattern).map(({ type }) => type);
     const isMixed = (type: string): boolean =>
       anomalies.some((anomaly, i) => anomaly.type === type && located[i]![0] !== pattern);
@@ -500,7 +502,7 @@ function listAnomalies(evidence: Evidence): readonly Candidate[] {
 function locateAnomaly(
   anomaly: ExplainedAnomaly,
   evidence: Evidence,
-): readonly [pattern: string, occurrence: Occurrence] {
+): readonly [pattern: Pattern, occurrence: Occurrence] {
   const { transactions } = anomaly;
   const missed = transactions.find(({ name }) => name === findStaleEdge(anomaly)?.to);
   const lost =
@@ -539,7 +541,7 @@ const locateEvent = (index: number, show: () => Example): Occurrence => ({
 
 function listCrashes({ verdict }: Evidence): readonly Candidate[] {
   const survived = findDetails(verdict.verdicts, "survived");
-  const crashes = (survived?.crashes ?? []).map((exit): readonly [string, Occurrence] => {
+  const crashes = (survived?.crashes ?? []).map((exit): readonly [Pattern, Occurrence] => {
     const { node, state, log, index, time } = exit;
     const hint = state === "not-ready" ? " To allow more time, set --recovery-timeout." : "";
     const show = (): Example => ({
@@ -639,7 +641,7 @@ function listDivergence({ history, verdict }: Evidence): readonly Candidate[] {
       wait?.outcome === "stalled" ? [describeStall(wait)] : [],
     );
   });
-  const invented = phantoms.map((phantom): readonly [string, Occurrence] => {
+  const invented = phantoms.map((phantom): readonly [Pattern, Occurrence] => {
     const { key, value, node, wasRefused } = phantom;
     const what = [
       nodePhrase(node),
@@ -815,11 +817,13 @@ function describeExcerpt(whole: CheckResult["wholeProof"]): string {
 }
 
 /** Names the kind of defect that a refuted expectation stands for. */
-function choosePattern(verdict: CheckResult): string {
+function choosePattern(verdict: CheckResult): Pattern {
   const { checker } = verdict;
   const known = verdict.pattern ?? findPattern(checker);
   if (known !== null) return known;
-  if (checker === "consistency") return `not ${listViolatedProperties(verdict)[0]}`;
+  if (checker === "consistency") {
+    return `not ${listViolatedProperties(verdict)[0] as ConsistencyName}`;
+  }
   if (verdict.role === "limit") return `the limit "${checker}" was missed`;
   return `the check "${checker}" failed`;
 }

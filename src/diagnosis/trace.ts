@@ -29,6 +29,17 @@ const line = z.object({
 
 export type TraceLine = Readonly<z.output<typeof line>>;
 
+const newLine = z.object({
+  /** Such as `n1.log:25`. */
+  source: z.string().max(1000),
+  text: z.string().max(2000),
+  /** How many lines of that form the log of this node has. */
+  count: z.int().positive(),
+});
+
+/** The first line of a form that no node had logged before. */
+export type NewLine = Readonly<z.output<typeof newLine>>;
+
 // The fields with defaults are absent in files of earlier versions.
 export const traceSchema = z.object({
   /** The indexes of the operations that prove the violation. */
@@ -39,8 +50,25 @@ export const traceSchema = z.object({
   values: z.array(z.string().min(1).max(1000)).max(100).readonly().default([]),
   /** The lines in the order of their times. */
   lines: z.array(line).max(10_000).readonly(),
+  /** The few new lines that are most likely to explain the violation. */
+  newLines: z.array(newLine).max(100).readonly().optional(),
   /** The number of further log lines of that time, for which there was no room. */
   omitted: z.int().nonnegative().default(0),
 });
 
 export type Trace = Readonly<z.output<typeof traceSchema>>;
+
+/**
+ * Finds the trace of a violation. Traces are matched by their operations and key, because a stored
+ * run may have been judged differently since.
+ */
+export const findTrace = (
+  { key, operations }: Pick<Trace, "key" | "operations">,
+  traces: readonly Trace[],
+  keyPrefix = "",
+): Trace | null =>
+  traces.find(
+    (trace) =>
+      trace.operations.join() === operations.join() &&
+      [key, key && keyPrefix + key].includes(trace.key),
+  ) ?? null;

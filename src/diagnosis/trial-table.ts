@@ -5,6 +5,7 @@ import type * as z from "zod";
 import { type CheckerName, isAmong } from "../../checker/checker-names.js";
 import { findDetails } from "../../checker/checks.js";
 import { nameProperty } from "../../checker/judge.js";
+import type { Pattern } from "../../checker/pattern.js";
 import { READS_AGREE } from "../../checker/run/convergence.js";
 import { measurePerformance } from "../../checker/run/performance.js";
 import type { OperationKind } from "../../checker/run/performance-details.js";
@@ -42,7 +43,7 @@ const COLUMN_OF_CHECKER: { readonly [checker in CheckerName]?: string } = {
   recovered: "recovers",
 };
 
-const COLUMN_OF_PATTERN: { readonly [pattern: string]: string } = {
+const COLUMN_OF_PATTERN: { readonly [pattern in Pattern]?: string } = {
   "stale read": STALE,
   "stale cas": STALE,
   "lost write": LOST,

@@ -24,29 +24,22 @@ import { isMismatchError } from "../../checker/history/outcome.js";
 import { nameViolatedProperty, type RunVerdict } from "../../checker/judge.js";
 import type { ShownOperation } from "../../checker/linearizability/details.js";
 import { valueRead, valueWritten } from "../../checker/model/register.js";
-import { listLeaderChanges } from "../../checker/run/leaders.js";
-import { findTakeover, listOutages } from "../../checker/run/outages.js";
+import type { Pattern } from "../../checker/pattern.js";
 import { listTrials, markLoad, readRunRecord } from "../../checker/run/run-record.js";
 import { listSplits } from "../../checker/run/situations.js";
-import { joinSentences, type Sentence } from "../../checker/sentence.js";
+import { joinSentences, type Sentence, sentenceText } from "../../checker/sentence.js";
 import { findMisses, type Miss } from "../../checker/staleness/misses.js";
 import { findPrefix } from "../core/encoding.js";
 import type { RecordedMessage } from "../core/message.js";
 import type { TestSpec } from "../core/test-spec.js";
-import {
-  type Delivery,
-  describeCauses,
-  describeDelivery,
-  findCauses,
-  findMessage,
-} from "./causes.js";
+import { type Delivery, describeDelivery, findCauses, findMessage } from "./causes.js";
 import { describeRecord } from "./fault-text.js";
 import { capitalize, formatKey, formatList, toShownOperation, truncate } from "./format.js";
 import type { Proof } from "./messages.js";
 import { explainPattern, rankHarm } from "./patterns.js";
 import { checkerName } from "./result-schemas.js";
 import { collectFaults } from "./spans.js";
-import { listStorySteps, type StoryStep, useSentKeys } from "./story.js";
+import { type Story, tellStory } from "./story.js";
 import {
   type Evidence,
   listSymptoms,
@@ -56,6 +49,7 @@ import {
   type PlacedSymptom,
   type Symptom,
 } from "./symptoms.js";
+import type { NewLine } from "./trace.js";
 import { type TrialTable, tabulateTrials } from "./trial-table.js";
 
 export type { Picture };
@@ -73,7 +67,7 @@ interface Access {
 export const violationSchema = z.object({
   checker: checkerName,
   /** Its name in the field: `stale read`, `lost write`, `write skew`. */
-  pattern: z.string(),
+  pattern: z.string() as z.ZodType as z.ZodType<Pattern>,
   /** In everyday words: `reads returned old values`. */
   title: z.string(),
   /** The key of one counterexample. */
@@ -96,8 +90,10 @@ export interface Violation extends Readonly<z.output<typeof violationSchema>> {
   readonly time: number;
   /** What the operations show. */
   readonly what: Sentence;
-  /** The faults that were in effect, or the message that was late; empty if nothing is known. */
+  /** What else is known about it, such as the message that was late. It may be empty. */
   readonly why: Sentence;
+  /** The faults in each step of its story, such as `n1 cut off.` Empty if it has no story. */
+  readonly steps: readonly string[];
   /** What a single wrong read returned. */
   readonly observed: Access | null;
   /** The write that this read missed. */
@@ -110,9 +106,11 @@ export interface IllustratedViolation {
   readonly violation: Violation;
   readonly picture: Picture;
   /** Set if the pattern is "split brain": the pattern by which that showed. */
-  readonly symptom?: string;
-  /** Set if the violation showed in a walk. The steps name the faults, so this `why` does not. */
-  readonly story?: { readonly steps: readonly StoryStep[]; readonly why: Sentence };
+  readonly symptom?: Pattern;
+  /** Absent if the violation is about the whole run, or if nothing is known about faults. */
+  readonly story?: Story;
+  /** What the nodes of an external database first logged shortly before the violation. */
+  readonly newLines?: readonly NewLine[];
 }
 
 export interface Diagnosis {
@@ -203,7 +201,7 @@ interface Defect {
 }
 
 /** For each pattern, whether another symptom can follow from it. */
-const FOLLOWS: { readonly [pattern: string]: (other: Symptom) => boolean } = {
+const FOLLOWS: { readonly [pattern in Pattern]?: (other: Symptom) => boolean } = {
   "lost write": ({ checker }) =>
     isAmong(checker, ["linearizable", "fresh", "converges", "isolation", "consistency"]),
   "diverged replicas": ({ checker }) =>
@@ -305,7 +303,6 @@ const CANDIDATES_MAX = 30;
 function describeDefect(defect: Defect, context: Context): IllustratedViolation {
   const { history, verdict, config } = context;
   const { symptom } = defect;
-  const { condition, simplest } = findCondition(defect, context);
 
   // Where both sides of a partition took writes, the example is from that partition.
   const isLinear =
@@ -316,11 +313,11 @@ function describeDefect(defect: Defect, context: Context): IllustratedViolation 
     causes.some(({ id }) => splits.includes(id)),
   );
   const isSplit = ofSplits.length > 0;
-  const example = chooseExample(isSplit ? ofSplits : simplest, context);
-  const { key, miss, causes, delivery, at } = example;
+  const example = chooseExample(isSplit ? ofSplits : listEarliest(symptom, history), context);
+  const { key, miss, causes, delivery } = example;
   const { what, why = [], operations, time, picture, span } = example.show();
   const keyPrefix = config?.database.keyPrefix;
-  const steps = listStorySteps({ ...example, operations, picture, span }, history, config);
+  const story = tellStory({ ...example, operations, picture, span }, history, config);
 
   // Name the defect.
   const pattern = isSplit ? "split brain" : symptom.pattern;
@@ -333,31 +330,21 @@ function describeDefect(defect: Defect, context: Context): IllustratedViolation 
   const { place: nodes, holds } = describeNodes(symptom, context);
   const circumstances = [
     describeCount(symptom),
-    condition,
+    describeSighting(defect, history),
+    describeUninterpreted(example, context),
     isSplit
       ? "Split brain: both sides of a partition in that time acknowledged writes of some key."
       : "",
-    describeTakeover(example, history),
     nodes,
     describeSharedEdgeCase(symptom, history),
     describeEffects(defect),
-    // A story has the key as it was sent, except within a transaction.
-    steps !== null && key !== null ? "" : describeAlias(key, picture, history, keyPrefix),
+    describeAlias(key, picture, history, keyPrefix),
   ];
 
   // A late message explains the example, unless a fault that did not hold it explains it better.
   const isDueToMessage =
     delivery !== null && (delivery.fault !== null || miss?.fate === "kept" || causes.length === 0);
   const message = isDueToMessage ? describeDelivery(delivery, miss!.write) : [];
-
-  // Every fault within the proof is named, since any of them may be the one that the defect needs.
-  const scene = span ?? (at === null ? null : example);
-  const isAllSaid =
-    scene === null ||
-    (isDueToMessage && findCauses(scene, context).every(({ id }) => id === delivery.fault?.id));
-  const faults = isAllSaid ? [] : describeCauses(scene, context);
-
-  const reasons = joinSentences(why, miss ? describeRefusal(miss, history) : [], message);
 
   const violation: Violation = {
     checker: symptom.checker,
@@ -369,8 +356,9 @@ function describeDefect(defect: Defect, context: Context): IllustratedViolation 
     key,
     operations,
     time,
-    what: steps === null ? what : useSentKeys(what, history, keyPrefix),
-    why: joinSentences(reasons, faults),
+    what,
+    why: joinSentences(why, miss ? describeRefusal(miss, history) : [], message),
+    steps: story?.steps.map(({ faults }) => sentenceText(faults)) ?? [],
     observed: miss === undefined ? null : toAccess(miss.read, valueRead(miss.read)),
     missed: miss === undefined ? null : toAccess(miss.write, valueWritten(miss.write)),
     delivery,
@@ -381,7 +369,7 @@ function describeDefect(defect: Defect, context: Context): IllustratedViolation 
     violation,
     picture: (hasPath ? drawPath(miss) : null) ?? picture,
     symptom: isSplit ? symptom.pattern : undefined,
-    story: steps === null ? undefined : { steps, why: reasons },
+    story: story ?? undefined,
   };
 }
 
@@ -460,85 +448,52 @@ function describeCount(symptom: Symptom): string {
 }
 
 /**
- * Names the latest takeover, or reported change of the leader, that came before an occurrence. One
- * in an earlier trial is named only if the proof reaches back to it.
+ * The occurrences from which to take the example: those before any fault, or else those of the
+ * first trial that has one. What happens later may be left over from them.
  */
-function describeTakeover({ at, from, trial }: Placed, history: History): string {
-  if (at === null) return "";
-
-  const since = Math.min(from, trial?.from ?? 0);
-  const isRecent = (event: number): boolean => since <= event && event < at;
-  const outage = listOutages(history).findLast((one) => isRecent(findTakeover(one)));
-  const change = listLeaderChanges(history).findLast((one) => isRecent(one.from));
-  if (change !== undefined && change.from > (outage?.to ?? -1)) {
-    return `The example follows a change of the leader (${change.node}, reported at ${formatDuration(change.fromTime / 1e6)}).`;
-  }
-  if (outage === undefined) return "";
-
-  const { nodes, how, fromMs } = outage;
-  return `The example follows a takeover from ${formatList(nodes)} (${how} at ${formatDuration(fromMs)}).`;
+function listEarliest({ occurrences }: PlacedSymptom, { faults }: History): readonly Placed[] {
+  const all = occurrences.toSorted((a, b) => a.to - b.to);
+  const located = all.filter(({ at }) => at !== null);
+  const beforeFaults = located.filter(({ to }) => to < (faults[0]?.index ?? Infinity));
+  if (beforeFaults.length > 0) return beforeFaults;
+  return located.length === 0 ? all : located.filter(({ trial }) => trial === located[0]!.trial);
 }
 
-/** With more later trials than this, they are counted instead of named. */
-const TRIALS_NAMED = 3;
-
-/**
- * Says when a symptom was seen, and returns the occurrences from which to take the example. What
- * was in effect then need not be what the defect needs.
- */
-function findCondition(
-  { symptom: { occurrences: all, isComplete }, effects }: Defect,
-  context: Context,
-) {
-  const { history, faults } = context;
-  const occurrences = all.toSorted((a, b) => a.to - b.to);
-  const located = occurrences.filter(({ at }) => at !== null);
-
+/** Says when a defect showed first. The story may be about a later occurrence that is clearer. */
+function describeSighting({ symptom, effects }: Defect, history: History): string {
+  const [first] = listEarliest(symptom, history);
   // Other tools may have injected faults without recording them.
-  if (located.length === 0 || (history.run === undefined && faults.length === 0)) {
-    return { condition: "", simplest: occurrences };
-  }
+  if (first!.at === null || (history.run === undefined && history.faults.length === 0)) return "";
 
-  // Some checkers do not list every violation. A history may have no times.
-  const { at } = located[0]!;
-  const to = located.reduce((first, one) => Math.min(first, one.miss?.seenAt ?? one.to), Infinity);
+  const to = symptom.occurrences.reduce(
+    (least, { miss, to }) => Math.min(least, miss?.seenAt ?? to),
+    Infinity,
+  );
   const time =
     history.operations.find(({ completed }) => completed === to)?.completedTime ??
-    history.run?.find(({ index }) => index === at)?.time ??
-    0;
+    history.run?.find(({ index }) => index === first!.at)?.time;
+  const parts = [
+    ...(time ? [`at ${formatDuration(time / 1e6)}`] : []),
+    ...(first!.to < (history.faults[0]?.index ?? Infinity) ? ["before any fault"] : []),
+  ];
+
+  // Some checkers do not list every violation.
   const isFirst =
-    isComplete && effects.every((one) => one.occurrences.every((effect) => effect.to >= to));
-  const seen = `It was ${isFirst ? "first " : ""}seen`;
-  const when = time === 0 ? "" : ` at ${formatDuration(time / 1e6)}`;
-  const beforeFaults = located.filter(({ to }) => history.faults.every(({ index }) => index > to));
-  if (beforeFaults.length > 0) {
-    return { condition: `${seen}${when && `${when},`} before any fault.`, simplest: beforeFaults };
-  }
+    symptom.isComplete && effects.every((one) => one.occurrences.every((each) => each.to >= to));
+  return parts.length === 0 ? "" : `It was ${isFirst ? "first " : ""}seen ${parts.join(", ")}.`;
+}
 
-  // A nemesis of another tool may log operations that kvtest cannot interpret.
-  const earlier = faults.filter(({ begin }) => begin.index < located[0]!.to);
-  if (earlier.some(({ begin }) => begin.isUninterpreted)) {
-    const latestOfKind = new Map(earlier.map((fault) => [fault.kind, fault]));
-    const logged = earlier
-      .filter((fault) => fault === latestOfKind.get(fault.kind))
-      .map(({ kind, done }) =>
-        done === null ? kind : `${kind} (${truncate(describeRecord(done), 60)})`,
-      );
-    const condition = `Earlier, the nemesis logged ${formatList(logged)}; kvtest does not know in what state that left the cluster.`;
-    return { condition, simplest: located };
-  }
+/** A nemesis of another tool may log operations that kvtest cannot interpret. */
+function describeUninterpreted({ at, to }: Placed, { faults }: Context): string {
+  const earlier = faults.filter(({ begin }) => at !== null && begin.index < to);
+  if (!earlier.some(({ begin }) => begin.isUninterpreted)) return "";
 
-  // What happens in later trials may be left over from the first, so the example comes from there.
-  const simplest = located.filter(({ trial }) => trial === located[0]!.trial);
-  if (listTrials(history).length < 2) return { condition: when && `${seen}${when}.`, simplest };
-
-  const [first, ...later] = new Set(located.map(({ trial }) => `"${trial?.name}"`));
-  const more =
-    later.length > TRIALS_NAMED ? formatCount(later.length, "other trial") : formatList(later);
-  return {
-    condition: `${seen}${when} in the trial ${first}${more && `, and later in ${more}`}.`,
-    simplest,
-  };
+  const logged = earlier
+    .filter((fault) => fault === earlier.findLast(({ kind }) => kind === fault.kind))
+    .map(({ kind, done }) =>
+      done === null ? kind : `${kind} (${truncate(describeRecord(done), 60)})`,
+    );
+  return `Earlier, the nemesis logged ${formatList(logged)}; kvtest does not know in what state that left the cluster.`;
 }
 
 /** The budget for the check of the other nodes: about a second. */

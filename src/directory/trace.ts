@@ -3,6 +3,7 @@
  * of its operations, and what the nodes logged at that time.
  */
 
+import { minBy, uniqBy } from "es-toolkit";
 import { isArray, type Json } from "../../checker/base/json.js";
 import { addTo } from "../../checker/base/lists.js";
 import { memoize } from "../../checker/base/memoize.js";
@@ -22,7 +23,8 @@ import { findPrefix } from "../core/encoding.js";
 import { formatExchange, shorten } from "../core/exchange-text.js";
 import { hideSecrets } from "../core/secrets.js";
 import { matchNames } from "../diagnosis/format.js";
-import type { Trace, TraceLine } from "../diagnosis/trace.js";
+import type { Story } from "../diagnosis/story.js";
+import type { NewLine, Trace, TraceLine } from "../diagnosis/trace.js";
 import type { Violation } from "../diagnosis/violations.js";
 import type { LogLine, RecordedActivity, TimedExchange } from "./activity.js";
 
@@ -48,8 +50,8 @@ const namesAnyKey = (text: string, prefix: string): boolean =>
 export interface TraceSource extends RecordedActivity {
   readonly history: History;
   readonly keyPrefix: string;
-  /** When the walk of the violation began, if it has one. All nodes are traced from then on. */
-  readonly walkTime?: number;
+  /** In a walk, all nodes are traced from the first step on. */
+  readonly story?: Story;
 }
 
 /**
@@ -65,8 +67,10 @@ export function traceViolation(violation: Violation, source: TraceSource): Trace
   const names = matchNames(key, values);
 
   const requests = operations.flatMap((operation) => listRequests(operation, source.exchanges));
-  const { walkTime } = source;
-  const walk = walkTime === undefined ? null : { from: walkTime, to: violation.time };
+  const { story } = source;
+  const told = story === undefined ? null : { from: story.steps[0]!.time, to: story.endTime };
+  // Without operations, only the story says which time matters.
+  const walk = story?.isWalk || operations.length === 0 ? told : null;
   const { lines, omitted } =
     operations.length === 0 && walk === null
       ? { lines: [], omitted: 0 }
@@ -79,8 +83,48 @@ export function traceViolation(violation: Violation, source: TraceSource): Trace
     lines: [...requests, ...lines]
       .map((line) => ({ ...line, text: shortenText(line.text, names) }))
       .toSorted((a, b) => a.time - b.time),
+    newLines:
+      told === null
+        ? []
+        : findNewLines(told, operations, source.logs).map((line) => ({
+            ...line,
+            text: shortenText(line.text, names),
+          })),
     omitted,
   };
+}
+
+/** A finding has room for this many new lines. */
+const NEW_LINES_MAX = 2;
+
+/**
+ * Finds what first appears during a story: lines of a form that no node has logged before. Failures
+ * come first, then the node that gave the last answer of the proof, and then the latest lines.
+ */
+function findNewLines(
+  { from, to }: { readonly from: number; readonly to: number },
+  operations: readonly Operation[],
+  logs: readonly LogLine[],
+): readonly NewLine[] {
+  const suspects = operations.slice(-1).map(findAnsweringNode);
+  const rank = (line: LogLine): number =>
+    2 * Number(isFailure(line)) + Number(suspects.includes(line.node));
+  const candidates = [...groupByForm(logs).values()]
+    .map((lines) => ({ lines, first: minBy(lines, ({ time }) => time)! }))
+    .filter(({ first }) => first.time >= from && first.after <= to)
+    .toSorted(
+      ({ first: a }, { first: b }) => rank(b) - rank(a) || b.time - a.time || a.number - b.number,
+    );
+
+  // A node gets one line. Of those that it wrote at once, the others follow from the first.
+  return uniqBy(candidates, ({ first }) => first.node)
+    .slice(0, NEW_LINES_MAX)
+    .toSorted((a, b) => a.first.time - b.first.time)
+    .map(({ lines, first }) => ({
+      source: `${first.node}.log:${first.number}`,
+      text: hideSecrets(first.text),
+      count: lines.filter(({ node }) => node === first.node).length,
+    }));
 }
 
 /**
@@ -235,11 +279,10 @@ function chooseLogLines(
     ...replicated,
   ];
 
-  // The control is the lines from before the first fault, which show what is usual. A violation in
-  // that time must not make its own lines look usual, so those are left out.
-  const firstFault = history.faults[0]?.time ?? Infinity;
-  const isControl = ({ after, time }: LogLine): boolean =>
-    time >= 0 && time < firstFault && (end >= firstFault || time < start + MARGIN || after > end);
+  // The control shows what is usual: the lines from before the first fault. An error may last from
+  // shortly before the violation to the end of the run, so those times do not count.
+  const controlEnd = Math.min(history.faults[0]?.time ?? Infinity, start);
+  const isControl = ({ time }: LogLine): boolean => time >= 0 && time < controlEnd;
   const namedLines = new Set(named);
   const unnamed = meanwhile.filter((line) => !namedLines.has(line) && !isFailure(line));
   const unusual = findUnusual(sortByDistance(unnamed), logs, isControl);

@@ -12,7 +12,7 @@ import type { CheckName, RunVerdict } from "../../checker/judge.js";
 import { chooseWorkload } from "../../checker/workload/detect.js";
 import { createLimitChecker } from "../check/limits.js";
 import { chooseCommand } from "../core/test-spec.js";
-import { formatFindings, listUndecided } from "../diagnosis/diagnosis-text.js";
+import { explainFindings, listUndecided } from "../diagnosis/diagnosis-text.js";
 import { diagnose, type IllustratedViolation } from "../diagnosis/violations.js";
 import type { FinishedRun } from "../run/result.js";
 import type { SuiteResult } from "./suite.js";
@@ -104,7 +104,7 @@ const COLUMNS = 100;
 /** Returns the verdict with the defects and their diagrams, as the command line prints them. */
 function illustrate(verdict: RunVerdict, violations: readonly IllustratedViolation[]): RunVerdict {
   if (violations.length === 0) return verdict;
-  const lines = ["", "", ...formatFindings(violations, COLUMNS, true), ...listUndecided(verdict)];
+  const lines = ["", "", ...explainFindings(violations, COLUMNS, true), ...listUndecided(verdict)];
   return { ...verdict, because: lines.join("\n") };
 }
 

@@ -36,6 +36,7 @@ import { chooseMessageFormat } from "../diagnosis/message-format.js";
 import { listMessages, type MessageFormat } from "../diagnosis/messages.js";
 import { findReached, outlineVerdict } from "../diagnosis/outline.js";
 import { collectFaults, endOfHistory, type RecordedFault } from "../diagnosis/spans.js";
+import { findTrace } from "../diagnosis/trace.js";
 import type { TrialTable } from "../diagnosis/trial-table.js";
 import {
   type Diagnosis,
@@ -84,7 +85,9 @@ export const buildPageContent = (input: ReportInput): PageContent => {
       violations,
       undecided: violations.length === 0 ? [] : listUndecided(verdict),
       messages: violations.map((each) => describeMessages(each, input.messages ?? [], format)),
-      traces: violations.map(({ violation }) => findTrace(violation, input)),
+      traces: violations.map(({ violation }) =>
+        findTrace(violation, input.traces ?? [], config?.database.keyPrefix),
+      ),
       isAttached: config?.database.isAttached,
       command: config && chooseCommand(config, verdict.status),
       name: config === null ? title : describeName(config),
@@ -200,20 +203,6 @@ const describeSetup = (config: RunConfig): Payload["setup"] => [
     ? []
     : [["Log of kvtest", "kvtest.log in the directory of the run"] as const]),
 ];
-
-/**
- * Finds the trace (the requests and log lines) that the run stored for a violation. There may be
- * none if the history has been checked again since.
- */
-const findTrace = (
-  { key, operations }: IllustratedViolation["violation"],
-  { traces = [], config }: ReportInput,
-) =>
-  traces.find(
-    (trace) =>
-      trace.operations.join() === operations.join() &&
-      [key, key && `${config?.database.keyPrefix}${key}`].includes(trace.key),
-  ) ?? null;
 
 /** A message that took longer than this is shown as late. Links without a fault are faster. */
 const DELAYED_MS = 1;

@@ -24,7 +24,7 @@ import {
   formatPredicate,
   formatTime,
 } from "../diagnosis/format.js";
-import type { Picture, Violation } from "../diagnosis/violations.js";
+import type { Picture } from "../diagnosis/violations.js";
 import { type Content, EMPTY_HTML, type Html, html } from "./chart/html.js";
 import { renderVerdictIcon } from "./chart/verdict-icon.js";
 import type { Check, FaultOnPage, Payload, Summary } from "./payload.js";
@@ -46,10 +46,10 @@ export const renderVerdict = (payload: Payload, chosen: number): Html => {
     html`<p class="cause">${renderSentence(what)} <span class="why">${renderSentence(why)}</span></p>`;
   const findings = violations.map(
     (
-      { violation, story },
+      { violation },
       i,
     ) => html`<li>${violations.length === 1 ? EMPTY_HTML : html`<h2><button type="button" class="link" data-violation="${i}" aria-current="${String(i === chosen)}">${i + 1}. ${capitalize(violation.title)}</button></h2>`}
-${renderCause({ what: violation.what, why: (story ?? violation).why })}<p class="meaning">${violation.meaning} ${violation.circumstances} <b>${violation.holds}</b></p></li>`,
+${renderCause(violation)}<p class="meaning">${violation.meaning} ${violation.circumstances} <b>${violation.holds}</b></p></li>`,
   );
   return html`<h1>${renderVerdictIcon(status)}<span><span class="${status}">${capitalize(status)}:</span> ${describeHeadline(payload)}</span></h1>
 ${violations.length === 0 ? renderCause(summary) : html`<ol class="findings">${findings}</ol>`}
@@ -66,7 +66,7 @@ function renderLogged(lines: readonly string[]): Html {
 /** The counterexample of the chosen violation, which must exist. */
 export function renderExample(payload: Payload, chosen: number, width: number): Html {
   const violation = payload.violations[chosen]!;
-  const details = violation.story
+  const details = violation.story?.isWalk
     ? renderStoryLanes(payload, chosen)
     : renderTrace(payload.traces[chosen] ?? null, payload);
   return html`${drawViolation(violation, payload.faults, width)}${details}`;
@@ -179,13 +179,13 @@ interface Step {
   readonly sentence: Sentence;
 }
 
-/** Renders the events behind a violation in the order of time. */
-const renderSteps = ({ violations, faults }: Payload, chosen: number): Html => {
-  const drawn = violations[chosen];
+/** Renders the story of a violation, or without one its operations in the order of time. */
+const renderSteps = (payload: Payload, chosen: number): Html => {
+  const drawn = payload.violations[chosen];
   if (drawn === undefined) return EMPTY_HTML;
-  if (drawn.story) return renderStorySteps(drawn.story.steps);
+  if (drawn.story) return renderStorySteps(drawn.story.steps, payload.traces[chosen]?.newLines);
 
-  const steps = [...listSteps(drawn.picture), ...listDeliverySteps(drawn.violation, faults)];
+  const steps = listSteps(drawn.picture);
   if (steps.length === 0) return EMPTY_HTML;
 
   // In a history without times, all times are 0, and the indexes of the events are shown instead.
@@ -249,35 +249,6 @@ function listTransactionSteps(transaction: ShownTransaction): readonly Step[] {
   return steps;
 }
 
-/**
- * The steps for the write that a read missed: when the fault began that held the write, and when
- * the write arrived.
- */
-function listDeliverySteps({ delivery }: Violation, faults: Payload["faults"]): readonly Step[] {
-  const steps: Step[] = [];
-
-  const fault = faults.find(({ id }) => id === delivery?.fault?.id);
-  if (fault !== undefined) {
-    steps.push({
-      time: fault.from * 1e9,
-      sentence: [{ kind: "fault", id: fault.id, text: capitalize(fault.name) }, " begins."],
-    });
-  }
-
-  if (delivery !== null && delivery.arrived !== null) {
-    const delayMs = (delivery.arrived - delivery.sent) / 1e6;
-    const delay = delayMs < 1 ? "" : `, ${formatDuration(delayMs)} after it was sent`;
-    steps.push({
-      time: delivery.arrived,
-      sentence: [
-        { kind: "node", id: delivery.to, text: delivery.to },
-        ` receives the write${delay}.`,
-      ],
-    });
-  }
-  return steps;
-}
-
 const describeMicroOp = ([f, key, argument]: readonly [string, Json, Json]): string => {
   if (isPredicateStep(f)) return `${f === "scan" ? "scans" : "selects"} ${formatPredicate(f, key)}`;
   if (f === "r") return `reads ${markKey(formatKey(key))}`;
@@ -291,6 +262,7 @@ const describeStep = ({ f, type, key, value }: ShownOperation): string => {
   const on = key === null ? "" : `${name} `;
 
   if (f === "read") return type === "ok" ? `reads ${on}= ${text}` : `reads ${name}`;
+  if (f === "write" && value === null) return `deletes ${name}`;
   if (f === "write") return `writes ${text} to ${name}`;
   if (f === "cas" && Array.isArray(value)) {
     return `changes ${on}from ${JSON.stringify(value[0])} to ${JSON.stringify(value[1])}`;

@@ -1,22 +1,32 @@
-/** Renders the story of a walk: in short as a list, and in full with a lane for each node. */
+/** Renders a story as a list, and that of a walk also in full, with a lane for each node. */
 
 import { formatCount } from "../../checker/base/text.js";
 import { formatTime } from "../diagnosis/format.js";
 import type { StoryEvent, StoryStep } from "../diagnosis/story.js";
-import type { Trace } from "../diagnosis/trace.js";
+import type { NewLine, Trace } from "../diagnosis/trace.js";
 import { type Content, type Html, html } from "./chart/html.js";
 import type { Payload } from "./payload.js";
 import { renderSentence } from "./sentence.js";
 import { highlightNames } from "./trace-section.js";
 
-export function renderStorySteps(steps: readonly StoryStep[]): Html {
+export function renderStorySteps(
+  steps: readonly StoryStep[],
+  newLines: readonly NewLine[] = [],
+): Html {
   const items = steps.map(({ faults, summary, events }) => {
     const lines = events
       .filter(({ kind }) => kind === "proof" || kind === "note")
-      .map(({ kind, text }) => html`<p class="is-${kind}">${text}</p>`);
+      .map(
+        ({ kind, text, objection }) =>
+          html`<p class="is-${kind}">${text}${objection === undefined ? null : html` <span class="invalid">← ${objection}</span>`}</p>`,
+      );
     return html`<li>${renderSentence(faults)} ${summary}${lines}</li>`;
   });
-  return html`<h2>How it happened</h2><ol class="story-steps">${items}</ol>`;
+  const logged = newLines.map(
+    ({ source, text, count }) =>
+      html`<pre><b>${source}</b> ${text}${count === 1 ? null : ` (${formatCount(count, "time")})`}</pre>`,
+  );
+  return html`<h2>How it happened</h2><ol class="story-steps">${items}</ol>${logged.length === 0 ? null : html`<h2>New in the logs</h2>${logged}`}`;
 }
 
 interface Row {

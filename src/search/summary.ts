@@ -33,7 +33,7 @@ export function summarizeRun(run: FinishedRun): RunSummary {
       checker: one.violation.checker,
       title: one.violation.title,
       lines: formatFindings([one], FINDING_COLUMNS),
-      hasStory: one.story !== undefined,
+      hasStory: one.story?.isWalk === true,
     })),
     table,
     outcomes: findDetails(verdict.verdicts, "tested")?.outcomes,

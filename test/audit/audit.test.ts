@@ -1,6 +1,7 @@
 /** Audits a few runs, and shows that the audit notices false statements. */
 
 import { beforeAll, describe, expect, test } from "vitest";
+import type { StoryStep } from "../../src/diagnosis/story.js";
 import { longTest } from "../support/long-tests.js";
 import { rounds } from "../support/rounds.js";
 import { auditOutput, auditRuns } from "./audit.js";
@@ -95,16 +96,29 @@ describe("with two leaders in one trial, and no running node in the next", () =>
     expect(listFalseKinds({ situations })).toContain("situation: resumed-read");
   });
 
+  const changeSteps = (change: (step: StoryStep) => Partial<StoryStep>): Partial<Output> => {
+    const { story, ...violation } = output.violations[0]!;
+    const steps = story!.steps.map((step) => ({ ...step, ...change(step) }));
+    return { violations: [{ ...violation, story: { ...story!, steps } }] };
+  };
+
   test("the audit rejects a diagnosis that names the wrong fault, or none", () => {
-    const why = [{ kind: "fault", id: "f2", text: "the kill" }, " (n1 paused)"] as const;
+    const wrong = { kind: "fault", id: "f2", text: "n1 paused" } as const;
+    expect(listFalseKinds(changeSteps(({ faults }) => ({ faults: [...faults, wrong] })))).toEqual(
+      expect.arrayContaining(["story: time of a fault", "story: nodes of a fault"]),
+    );
+
     const circumstances = "It was seen at 2.00 s, before any fault.";
-    expect(
-      listFalseKinds({ violations: [{ ...output.violations[0]!, why, circumstances }] }),
-    ).toEqual([
+    expect(listFalseKinds({ violations: [{ ...output.violations[0]!, circumstances }] })).toEqual([
       "diagnosis: before any fault",
-      "diagnosis: time of a fault",
-      "diagnosis: nodes of a fault",
     ]);
+  });
+
+  test("the audit rejects a story that drops a partition, or a part of its proof", () => {
+    expect(listFalseKinds(changeSteps(() => ({ faults: ["No fault."] })))).toEqual(
+      expect.arrayContaining(["story: every fault", "story: partition"]),
+    );
+    expect(listFalseKinds(changeSteps(() => ({ events: [] })))).toEqual(["story: whole proof"]);
   });
 });
 

@@ -9,6 +9,7 @@ import { auditDiagnosis } from "./diagnosis.js";
 import { auditOutages } from "./outages.js";
 import { type Output, produceOutput, type Statement } from "./output.js";
 import { drawScenarios } from "./scenario.js";
+import { auditStories } from "./stories.js";
 import { observeRun, type Truth } from "./truth.js";
 import { auditRenamed, auditTwinRuns } from "./twins.js";
 
@@ -18,6 +19,7 @@ const AUDITS = [
   auditAvailability,
   auditOutages,
   auditDiagnosis,
+  auditStories,
   auditRenamed,
 ];
 

@@ -104,6 +104,15 @@ const diagnosis =
     ],
   });
 
+/** A story of one step, at the event with the index 100. */
+const story = (faults: readonly unknown[], note = "", checker = ""): Forgery => {
+  const events = [{ kind: "note", index: 100, node: "n2", text: note }];
+  return diagnosis("", "", {
+    checker,
+    story: { steps: [{ time: 0, index: 100, faults, events }] },
+  });
+};
+
 const HIDDEN_OUTAGE = [
   ["table: available, yes", available("yes")],
   ["table: available, after", available("after 300 ms")],
@@ -167,16 +176,14 @@ describeForgeries(
       (pattern) => [`diagnosis: ${pattern}`, diagnosis(pattern)] as const,
     ),
     ["diagnosis: no doubled word or mark", diagnosis("", "It was was seen.")],
-    ["diagnosis: new leader", diagnosis("", "It follows a change of the leader (n2).")],
-    ["diagnosis: takeover", diagnosis("", "It follows a takeover from n3 (down at 300 ms).")],
+    ["story: new leader", story([], "n2 is the new leader.")],
+    ["story: takeover", story([], "n2 serves in place of n3.")],
+    ["story: exists", diagnosis("", "", { checker: "linearizable" })],
     ["diagnosis: first stale read", diagnosis("stale read", "It was first seen at 500 ms.")],
   ],
 );
 
-const FIRST_FAULT = {
-  checker: "recovered",
-  why: [{ kind: "fault", id: "f1", text: "the partition" }],
-};
+const FIRST_FAULT = { kind: "fault", id: "f1", text: "n1 cut off" };
 
 const turnScores: Forgery = ({ scorecard }) => ({
   scorecard: scorecard.map((row) => ({
@@ -195,12 +202,12 @@ describeForgeries(
   },
   [
     ["table: replicas agree, yes", cell("replicas agree", "yes")],
-    ["diagnosis: trial", diagnosis("", 'It was seen at 500 ms, in the trial "trial 2".')],
+    ["story: trial", story(['No fault (trial "trial 2").'])],
     [
       "diagnosis: stale nodes",
       diagnosis("stale read", "It was seen at 2 s. Only n9 returned old values."),
     ],
-    ["diagnosis: fault of a recovery", diagnosis("", "Faults in that time:", FIRST_FAULT)],
+    ["story: fault of a recovery", story([FIRST_FAULT], "", "recovered")],
     ["twin: renamed, scorecard", turnScores],
   ],
 );

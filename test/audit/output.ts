@@ -10,7 +10,8 @@ import { createJudgeOptions } from "../../src/check/judge-options.js";
 import { measureLimit } from "../../src/check/limits.js";
 import { type Limit, parseExpectation } from "../../src/core/expectation.js";
 import { scoreVerdict } from "../../src/diagnosis/scorecard.js";
-import { diagnose } from "../../src/diagnosis/violations.js";
+import type { Story } from "../../src/diagnosis/story.js";
+import { diagnose, type Violation } from "../../src/diagnosis/violations.js";
 import type { Truth } from "./truth.js";
 
 /** One thing that kvtest said. A "?" says nothing, so it is no statement. */
@@ -46,7 +47,10 @@ export function produceOutput({ events, test }: Pick<Truth, "events" | "test">) 
     because: verdict.because,
     scorecard: scoreVerdict(verdict),
     table,
-    violations: violations.map(({ violation }) => violation),
+    violations: violations.map(({ violation, story }): Violation & { story?: Story } => ({
+      ...violation,
+      story,
+    })),
     performance: measurePerformance(history),
     availability: summarizeAvailability(measurePerformance(history)),
     limits: LIMITS.map(({ text, ...limit }) => ({

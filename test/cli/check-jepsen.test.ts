@@ -195,7 +195,7 @@ test("an empty history.edn does not hide history.txt, and a fault is named only 
   const later = await report(`${stale}\n${fault}`);
   expect(later).toMatch(/^INVALID/);
   expect(later.replaceAll("\n", " ")).toContain("It was first seen before any fault.");
-  expect(await report(fault + stale)).toContain("Faults in that time: the fault at");
+  expect(await report(fault + stale)).toContain("1. The fault at");
 });
 
 test.each([

@@ -87,7 +87,9 @@ tests:
 `);
   const { stdout, stderr } = await kvtestHere(["ci", "--seed", "1", "--junit", "junit.xml"], dir);
   const read = (file: string): string => readFileSync(join(dir, file), "utf8");
-  const [example = "no example"] = /Client \d+ read k\d+ = \w+ from n\d/.exec(stdout) ?? [];
+  const [, node, answer] = /(n\d) returns (k\d+ = \w+)\. {2}<- /.exec(stdout) ?? [];
+  const sentence = new RegExp(`Client \\d+ read ${answer} from ${node}`);
+  const [example = "no example"] = sentence.exec(read("junit.xml")) ?? [];
   for (const text of [read("junit.xml"), read("runs/latest/verdict.json")]) {
     expect(text).toContain(`Reads returned old values. ${example}`);
   }

@@ -58,7 +58,7 @@ test.runIf(HAS_NAMESPACES)(
     );
     const run = await repeatUntil(
       isInvalid,
-      async (seed) => kvtestAsUser(["run", ...SHORT, "--seed", String(seed)], dir),
+      async (seed) => kvtestAsUser(["run", ...SHORT, "--verbose", "--seed", String(seed)], dir),
       1,
     );
     expect([run.exitCode, run.stdout], run.stderr).toEqual([

@@ -26,7 +26,7 @@ test("beside a suite, run and sweep test its database and say so", async () => {
     `database: ${DATABASE}\nrun: { nodes: 1, nemesis: kill }\ntests: [{ name: a }]`,
   );
   const { stderr, stdout } = await kvtest(
-    "run --time-limit 1 --rate 50 --seed 1 --quiet".split(" "),
+    "run --time-limit 1 --rate 50 --seed 1 --quiet --verbose".split(" "),
     dir,
   );
   expect(linesWith(stderr, "kvtest.config.yaml")).toMatchInlineSnapshot(`

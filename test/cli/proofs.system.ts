@@ -49,7 +49,7 @@ test("a wipe excuses the data that it destroys, but no earlier violation", async
   const correct = await kvtest(WIPE, createQuirkyProject(""));
   expect(correct.exitCode, correct.stdout + correct.stderr).toBe(2);
 
-  const broken = await kvtest(WIPE, createQuirkyProject("ignores-updates"));
+  const broken = await kvtest([...WIPE, "--verbose"], createQuirkyProject("ignores-updates"));
   expect(broken.exitCode, broken.stdout).toBe(1);
   expect(broken.stdout).toMatch(/before\s+any\s+fault/);
 });

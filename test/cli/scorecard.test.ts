@@ -63,9 +63,15 @@ async function compareOutputs(command: string): Promise<Scorecard> {
     { count: stale.count, total: stale.total },
     { count: lost.count, total: lost.total },
   ]);
-  expect(terminal, command).toContain(` of ${formatNumber(stale.ofClients)} reads`);
+
+  // The summary of a failure has only the answers. Their details are in the verbose one.
+  const isBrief = terminal.startsWith("INVALID");
+  const details = isBrief
+    ? (await kvtest(`check ${folder} --verbose`)).replaceAll(/\s+/g, " ")
+    : terminal;
+  expect(details, command).toContain(` of ${formatNumber(stale.ofClients)} reads`);
   if (scorecard[2]!.status !== "unknown") {
-    expect(terminal, command).toContain(` of ${formatNumber(lost.total)} writes`);
+    expect(details, command).toContain(` of ${formatNumber(lost.total)} writes`);
   }
   return scorecard;
 }
@@ -120,7 +126,7 @@ longTest.each([
 test("what is expected changes the verdict of a history, and no answer about it", async () => {
   const quorums = "--mode quorum --read-quorum 1 --write-quorum 3 --workload unique-register";
   const pass = await kvtest(`run ${SHORT} ${quorums}`);
-  const failure = await kvtest("check runs/latest --expect linearizable");
+  const failure = await kvtest("check runs/latest --expect linearizable --verbose");
 
   expect(pass).toMatch(/^VALID .*, simulated: regular, .*\n {2}linearizable +no +allowed: /);
   expect(expectStatus("INVALID", failure).split("\n")[0]).toMatchInlineSnapshot(
@@ -136,7 +142,7 @@ longTest(
   async () => {
     const weak = `run ${SHORT} --write-quorum 0 --read-from any --expect`;
     const pass = await kvtest(`${weak} durable`);
-    const failure = await kvtest(`${weak} linearizable`);
+    const failure = await kvtest(`${weak} linearizable --verbose`);
 
     for (const output of [pass, failure]) {
       expect(output).toMatch(/lost writes +none +of \d+ writes/);
@@ -146,7 +152,7 @@ longTest(
 );
 
 longTest("the stale reads of the trials add up to those of the scorecard", async () => {
-  const weak = "--mode quorum --read-quorum 1 --write-quorum 1 --expect fresh";
+  const weak = "--mode quorum --read-quorum 1 --write-quorum 1 --expect fresh --verbose";
   const output = await kvtest(`run ${SHORT} ${weak}`.replace("--time-limit 2", "--time-limit 8"));
   const [scorecard = "", table = ""] = output.split("\n\n");
   const cells = table.split("\n").flatMap((row) => /^\S.*? {2,}(\d+) /.exec(row)?.[1] ?? []);

@@ -5,9 +5,10 @@ import type { History } from "../../checker/history/operation.js";
 import { pairEvents } from "../../checker/history/pair.js";
 import { LEVELS } from "../../checker/isolation/levels.js";
 import { judgeHistory, type RunVerdict } from "../../checker/judge.js";
-import { formatSummary } from "../../src/cli/summary.js";
+import { formatAnswers, formatSummary } from "../../src/cli/summary.js";
 import { explainProperty } from "../../src/diagnosis/meanings.js";
 import { abbreviateUntested } from "../../src/diagnosis/outline.js";
+import { scoreVerdict } from "../../src/diagnosis/scorecard.js";
 import { diagnose } from "../../src/diagnosis/violations.js";
 import { eventsOfPicture } from "../checker/history/picture.js";
 import { brokenRun, hostileTransactions, ringRun } from "../report/transactions.js";
@@ -50,6 +51,14 @@ test("a stale read is explained with clients and values, and drawn", () => {
       expected   linearizable
       load       3 operations succeeded, 0 failed, 0 unknown"
   `);
+});
+
+test("the four answers fit on one line", () => {
+  const history = pairEvents(eventsOfPicture("0: |-w1-| |-w2-|\n1:               |-r1-|"));
+  const verdict = judgeHistory(history, { ...OPTIONS, expectedChecks: ["linearizable"] });
+  expect(formatAnswers(scoreVerdict(verdict))).toBe(
+    "linearizable no · stale reads 1 · lost writes ? · converges ?",
+  );
 });
 
 test("a stale read does not hide that the replicas have diverged", () => {
@@ -221,6 +230,36 @@ longTest(
     expect(text).toMatch(/^VALID [^]* regular +yes [^]* Longest outage: writes [^]* not tested /);
   },
 );
+
+const countLines = (text: string): number => text.trimEnd().split("\n").length;
+
+longTest.each([
+  "--nemesis partition,kill --time-limit 4",
+  "--mode quorum --read-quorum 1 --write-quorum 3 --nemesis partition --time-limit 2",
+])("the pass of %s takes at most 12 lines", async (options) => {
+  const text = await simulate(options);
+  expect(text).toMatch(/^VALID /);
+  expect(countLines(text), text).toBeLessThanOrEqual(12);
+});
+
+test("a failure with three steps takes at most 20 lines beside its table, and --verbose has the rest", async () => {
+  const args = "run --simulate --seed 1 --nodes 3 --rate 50 --time-limit 1 --write-quorum 0";
+  const faults = "at 0.2s isolate n1 for 0.3s; at 0.5s wipe n1 for 0.2s";
+  const { stdout } = await kvtestHere(
+    [...args.split(" "), "--faults", faults, "--read-from", "leader"],
+    dir,
+  );
+  const verbose = (await kvtestHere(["check", "runs/latest", "--verbose"], dir)).stdout;
+
+  expect(stdout).toMatch(/^INVALID [^]*^ {2}3\. /m);
+  expect(countLines(stdout.replace(/^ {2}trial [^]*?\n\n/m, "")), stdout).toBeLessThanOrEqual(20);
+  for (const detail of [/It affects/, /\|-write/, /^ {2}settings /m, /^ {2}load /m]) {
+    expect(
+      [stdout, verbose].map((text) => detail.test(text)),
+      `${detail}`,
+    ).toEqual([false, true]);
+  }
+});
 
 test("a pass with many reasons for what was not tested folds them", () => {
   const history = pairEvents(eventsOfPicture("0: |-w1-| |-r1-|"));

@@ -74,7 +74,7 @@ test.runIf(HAS_NAMESPACES)(
       isInvalid,
     );
     expect(exitCode, stdout + stderr).toBe(1);
-    expect(stdout).toMatch(/lost|stale/);
+    expect(stdout).toMatch(/writes were lost|old values/);
     const run = join(dir, "runs/latest");
     const report = readFileSync(join(run, "report.html"), "utf8");
     expect(report).toMatch(/→ gateway<\/th><td>PUT \/<mark>kvtest\w+<\/mark> (<mark>)?\d+/);
@@ -117,7 +117,7 @@ test.runIf(HAS_NAMESPACES)(
       isInvalid,
     );
     expect(exitCode, stdout + stderr).toBe(1);
-    expect(stdout).toContain("Stale read");
+    expect(stdout).toContain("reads returned old values");
     // The leader is the node that accepts writes.
     expect(readFileSync(join(dir, "runs/latest/history.jsonl"), "utf8")).toMatch(
       /"f":"pause".*"nodes":\["n1"\]/,

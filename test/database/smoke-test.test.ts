@@ -557,7 +557,7 @@ longTest("a stale read after a redirect is blamed on the node that answered", as
   expect(history).not.toMatch(/"f":"write".*redirectedTo/);
 
   const checked = await kvtestHere(["check", dir], dir);
-  expect(checked.stdout.replaceAll(/\s+/g, " ")).toContain("from n2 (redirected from n1) after");
+  expect(checked.stdout.replaceAll(/\s+/g, " ")).toContain("n2 (redirected from n1) returns");
 });
 
 const AT_LEADER = { clientNodes: "leader", writeNodes: undefined };

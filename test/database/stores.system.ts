@@ -88,7 +88,7 @@ test.runIf(HAS_NAMESPACES).each([
 ])("a store that refuses a cas %s", async (_, quirk, rule, expected) => {
   const { stdout, stderr } = await runRefusing(
     (text) => text.replace("none", quirk).replace("cas: {", `cas: { ${rule}`),
-    rule === "" ? [] : ["--verbose"],
+    expected.source.startsWith("^VALID") ? ["--verbose"] : [],
   );
   expect(stdout, stderr).toMatch(expected);
 });

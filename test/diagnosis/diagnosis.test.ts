@@ -5,6 +5,7 @@ import { pairEvents } from "../../checker/history/pair.js";
 import { judgeHistory } from "../../checker/judge.js";
 import {
   describeExample,
+  explainFindings,
   formatFindings,
   formatTrialTable,
 } from "../../src/diagnosis/diagnosis-text.js";
@@ -58,11 +59,12 @@ function explainAs(options: Parameters<typeof judgeHistory>[1], ...parts: readon
   const { violations, table } = diagnose({ history, verdict });
   const found = violations.map(({ violation }) => ({
     ...violation,
-    example: describeExample(violation),
+    example: [describeExample(violation), ...violation.steps].join(" "),
   }));
   return {
     found,
-    printed: formatFindings(violations, 80).join("\n"),
+    printed: explainFindings(violations, 80).join("\n"),
+    brief: formatFindings(violations, 80).join("\n"),
     table: formatTrialTable(table).join("\n"),
   };
 }
@@ -72,15 +74,17 @@ const gone = (node: string, key: string): Events => [
   ...read(node, key, null),
 ];
 
-test("the faults between a write and the read that missed it are named, and no earlier one", () => {
+test("the faults of the trial of a write and the read that missed it are named, and no earlier one", () => {
   const earlier = [
+    trial("earlier"),
     hit("kill", "f0", "n1"),
+    trial("later"),
     isolate("f1", "n1", write("n1", "x", 1)),
     read("n2", "x", 1),
   ];
   const { found } = explain(...earlier, hit("kill", "f2", "n1,n2,n3"), gone("n1", "x"));
   expect(found[0]!.example).toMatchInlineSnapshot(
-    `"Client 0 read x = nil from n1 after client 0's write of 1 had completed. Faults in that time: the partition at 0.002 s (n1 cut off), the kill at 0.008 s (n1, n2 and n3 down)."`,
+    `"Client 0 read x = nil from n1 after client 0's write of 1 had completed. n1 cut off from n2 and n3 (trial "later"). All faults end. n1, n2 and n3 killed and restarted."`,
   );
 });
 
@@ -90,21 +94,32 @@ test("of many faults none is blamed, and all are listed in their order", () => {
   const { found } = explain(write("n1", "x", 1), slow, ...outages, gone("n2", "x"));
 
   expect(found[0]!.example).toMatchInlineSnapshot(
-    `"Client 0 read x = nil from n2 after client 0's write of 1 had completed. Faults in that time: the delay at 0.002 s, the kill at 0.004 s (n1 down), the partition at 0.006 s (n1 cut off), the pause at 0.008 s (n2 paused)."`,
+    `"Client 0 read x = nil from n2 after client 0's write of 1 had completed. No fault. n1 killed and restarted, n1 cut off from n2 and n3 briefly, n2 paused, the delay at 0.002 s briefly."`,
   );
 });
 
 test("the terminal has every fault since the write, even those after which it was still read", () => {
   const kills = Array.from({ length: 30 }, (_, i) => hit("kill", `f${i}`, "n1"));
-  const { printed } = explain(write("n1", "x", 1), ...kills, read("n2", "x", 1), gone("n2", "x"));
-  expect(printed.match(/the\skill/g)).toHaveLength(30);
+  const { brief } = explain(write("n1", "x", 1), ...kills, read("n2", "x", 1), gone("n2", "x"));
+  expect(brief).toContain("n1 killed and restarted 30 times.");
+});
+
+test("the short text of a long story counts its earliest steps, and keeps those of the proof", () => {
+  const kills = Array.from({ length: 30 }, (_, i) =>
+    hit("kill", `f${i}`, "n1", read("n2", "y", null)),
+  );
+  const { brief, printed } = explain(write("n1", "x", 1), ...kills, gone("n2", "x"));
+
+  expect(printed.match(/n1 killed/g)).toHaveLength(30);
+  expect(brief).toMatch(/^ 1\. No fault\. +n1 acknowledges x = 1\.\n {2}… 17 more steps.*\n19\. /);
+  expect(brief).toMatch(/\n31\. n1 killed\.\n32\. All faults end\. +n2 returns x = nil\./);
 });
 
 test("a kill is not in effect for a write that was acknowledged after the restart", () => {
   const [invocation, completion] = write("n1", "x", 1);
   const { found } = explain([invocation!], hit("kill", "f1", "n1"), [completion!], gone("n1", "x"));
   expect(found[0]!.example).toMatchInlineSnapshot(
-    `"Client 0 read x = nil from n1 after client 0's write of 1 had completed. This was after the end of the kill at 0.001 s (n1 down)."`,
+    `"Client 0 read x = nil from n1 after client 0's write of 1 had completed. No fault. n1 killed and restarted."`,
   );
 });
 
@@ -118,7 +133,9 @@ test("a partition is not named for an element that was missing before it began",
     isolate("f1", "n1"),
     missing,
   );
-  expect(found.map(({ checker, why }) => [checker, why])).toEqual([["set-full", []]]);
+  expect(found.map(({ checker, steps }) => [checker, steps.join(" ")])).toEqual([
+    ["set-full", expect.not.stringContaining("cut off")],
+  ]);
 });
 
 test("an outage whose keys were taken over is named, although its node answered no request of the proof", () => {
@@ -132,14 +149,18 @@ test("an outage whose keys were taken over is named, although its node answered 
       lagging("x"),
       mark("back", { fault: "f1" }),
     );
-    const [found] = explain(outage).found;
-    return `${found!.example} ${found!.circumstances}`;
+    return explain(outage).brief;
   };
 
   expect(tell({ refusedMs: 0 })).toMatchInlineSnapshot(
-    `"Client 0 read x = nil from n2 after client 0's write of 1 had completed. Faults in that time: the pause at 0.000 s (n3 paused). It affects 1 read. It was first seen at 6.0 ms. The example follows a takeover from n3 (paused at 1.0 ms). Only n2 returned old values."`,
+    `
+    "1. n3 paused.  n2 serves in place of n3.
+                   n1 acknowledges x = 1.
+                   n2 returns x = nil.  <- expected 1
+    "
+  `,
   );
-  expect(tell({})).not.toContain("takeover");
+  expect(tell({})).not.toContain("in place of");
 });
 
 test("a takeover in an earlier trial does not change a finding", () => {
@@ -152,8 +173,7 @@ test("a takeover in an earlier trial does not change a finding", () => {
       mark("keys", { served: [{ key: "p", node: "n2", ms: 1, index: 3, ...refusal }] }),
       mark("back", { fault: "f1" }),
     );
-    return explain(mark("start", {}), trial("a"), outage, trial("b"), lagging("x")).found[0]!
-      .circumstances;
+    return explain(mark("start", {}), trial("a"), outage, trial("b"), lagging("x")).printed;
   };
   expect(explainAfter({ refusedMs: 0 })).toBe(explainAfter({}));
 });
@@ -181,15 +201,20 @@ test("a race is said to come before any fault only if it did, since a fault may 
 
   const [before] = explain(...control, ...cutOff).found;
   expect(before!.example).toMatchInlineSnapshot(
-    `"Client 0 read y = nil from n2 after client 0's write of 1 had completed."`,
+    `"Client 0 read y = nil from n2 after client 0's write of 1 had completed. No fault (trial "no fault")."`,
   );
   expect(before!.circumstances).toMatchInlineSnapshot(
     `"It affects 2 reads. It was first seen at 4.0 ms, before any fault. Only n2 returned old values."`,
   );
 
-  const [after] = explain(...cutOff, ...control).found;
+  const {
+    found: [after],
+    table,
+  } = explain(...cutOff, ...control);
+  expect(after!.steps.join(" ")).toContain('(trial "n2 isolated")');
+  expect(table).toMatch(/n2 isolated +(1|no)\b.*\nno fault +(1|no)\b/);
   expect(after!.circumstances).toMatchInlineSnapshot(
-    `"It affects 2 reads. It was first seen at 5.0 ms in the trial "n2 isolated", and later in "no fault". Only n2 returned old values."`,
+    `"It affects 2 reads. It was first seen at 5.0 ms. Only n2 returned old values."`,
   );
 
   const [alone] = explain(
@@ -199,12 +224,12 @@ test("a race is said to come before any fault only if it did, since a fault may 
     read("n2", "y", 1),
   ).found;
   expect(alone!.example).toMatchInlineSnapshot(
-    `"Client 0 read x = nil from n2 after client 0's write of 1 had completed. Faults in that time: the partition in the trial "n2 isolated" (n2 cut off)."`,
+    `"Client 0 read x = nil from n2 after client 0's write of 1 had completed. n2 cut off from n1 and n3 (trial "n2 isolated")."`,
   );
   expect(alone!.circumstances).not.toMatch(/any fault|no fault/);
 });
 
-test("a proof that spans several trials blames none of them, and names their faults", () => {
+test("a proof that spans several trials is told from the first of them, with the faults of all", () => {
   const [acquire, release] = ["acquire", "release"].map(
     (f) => (owner: number) =>
       ["invoke", "ok"].map((type) => {
@@ -222,10 +247,10 @@ test("a proof that spans several trials blames none of them, and names their fau
   const overlap = [trial("n1 down"), hit("kill", "f1", "n1"), acquire!(1), acquire!(2)];
   const later = [trial("n1 paused"), hit("pause", "f2", "n1")];
   expect(tell(...overlap, release!(1), ...later)).toMatchInlineSnapshot(
-    `"Client 2 on n1 acquired the lock x while client 1 on n1 still held it: only 3 ms of its lease of 1000 ms had passed. This was after the end of the kill in the trial "n1 down". It was seen at 8.0 ms in the trial "n1 down"."`,
+    `"Client 2 on n1 acquired the lock x while client 1 on n1 still held it: only 3 ms of its lease of 1000 ms had passed. n1 killed and restarted (trial "n1 down"). It was seen at 8.0 ms."`,
   );
   expect(tell(...overlap, ...later, release!(1))).toMatchInlineSnapshot(
-    `"Client 2 on n1 acquired the lock x while client 1 on n1 still held it: only 3 ms of its lease of 1000 ms had passed. Faults in that time: the pause in the trial "n1 paused". "`,
+    `"Client 2 on n1 acquired the lock x while client 1 on n1 still held it: only 3 ms of its lease of 1000 ms had passed. n1 killed and restarted (trial "n1 down"). n1 paused (trial "n1 paused"). "`,
   );
 });
 
@@ -258,7 +283,7 @@ test("a transaction that misses a write from many faults ago names the faults of
   );
   expect(found).toHaveLength(1);
   expect(found[0]!.example).toMatchInlineSnapshot(
-    `"Client 0 read key x without 1, which it had written itself in an earlier transaction. Faults in that time: the kill in the trial "n1 down" 3 times, the pause in the trial "n1 paused"."`,
+    `"Client 0 read key x without 1, which it had written itself in an earlier transaction. No fault (trial "no fault"). n1 killed and restarted 3 times, n1 paused (trial "n1 paused")."`,
   );
 });
 
@@ -286,9 +311,10 @@ test("a loss comes before stale reads, and counts for the trial that acknowledge
   );
 
   expect(found.map(({ pattern }) => pattern)).toEqual(["lost write", "stale read"]);
+  expect(found[0]!.steps.at(-1)).toContain('(trial "all killed")');
   expect(found.map(({ circumstances }) => circumstances)).toMatchInlineSnapshot(`
     [
-      "It affects 1 write. It was first seen at 16 ms in the trial "all killed".",
+      "It affects 1 write. It was first seen at 16 ms.",
       "It affects 3 reads. It was seen at 5.0 ms, before any fault.",
     ]
   `);
@@ -324,8 +350,11 @@ test("a lost write that no client missed is shown with what was read back", () =
   );
   expect(printed).toMatchInlineSnapshot(`
     "The final check read x = 1 from n1 after client 0's write of 2 had completed.
-    The reads after the trial found neither that write nor a later one. Faults in
-    that time: the kill at 0.005 s (n1 down).
+    The reads after the trial found neither that write nor a later one.
+
+    1. No fault.                 n1 acknowledges x = 1.
+                                 n1 acknowledges x = 2.
+    2. n1 killed and restarted.  n1 returns x = 1.  <- expected 2
 
     client 0     |-write 1-||-write 2-|
     final check                        |-read -> 1-|
@@ -350,7 +379,7 @@ test("a loss names the fault that took the last copy, although an earlier read m
     endWith("reads", 1, 1),
   );
   expect(found[0]!.pattern).toBe("lost write");
-  expect(found[0]!.example).toMatch(/x = 1 from n2 .*n1 down.*n2 down/);
+  expect(found[0]!.example).toMatch(/x = 1 from n2 .*n1 killed.*n2 killed/);
 });
 
 test.each([

@@ -1,12 +1,12 @@
 /** Each name of a defect, next to a history that is wrong in the opposite way. */
 
-import { expect, test } from "vitest";
+import { expect, expectTypeOf, test } from "vitest";
 import { checkHistory } from "../../checker/check-history.js";
 import { findDetails } from "../../checker/checks.js";
 import { nameAnomaly } from "../../checker/counterexample/describe-anomaly.js";
 import { describeExample, describeRest } from "../../src/diagnosis/diagnosis-text.js";
 import { PATTERN_NAMES } from "../../src/diagnosis/patterns.js";
-import { diagnose } from "../../src/diagnosis/violations.js";
+import { diagnose, type Violation } from "../../src/diagnosis/violations.js";
 import { events, inTurn } from "../checker/history/in-turn.js";
 import { COMPLETE, call, exit, note, toHistory } from "../checker/run/complete-run.js";
 
@@ -302,4 +302,9 @@ test("every pattern has a case", () => {
   // It needs a whole run; see ../run/takeovers.test.ts.
   tested.add("split brain");
   expect(PATTERN_NAMES.filter((name) => !tested.has(name))).toEqual([]);
+});
+
+test("a misspelt pattern does not compile", () => {
+  expectTypeOf<"stale read">().toExtend<Violation["pattern"]>();
+  expectTypeOf<"stale raed">().not.toExtend<Violation["pattern"]>();
 });

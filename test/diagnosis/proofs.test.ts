@@ -7,7 +7,7 @@ import type { History, Operation } from "../../checker/history/operation.js";
 import { pairEvents } from "../../checker/history/pair.js";
 import { judgeHistory, type RunVerdict } from "../../checker/judge.js";
 import { createModel } from "../../checker/model/models.js";
-import { formatFindings } from "../../src/diagnosis/diagnosis-text.js";
+import { explainFindings } from "../../src/diagnosis/diagnosis-text.js";
 import { diagnose, proofOf } from "../../src/diagnosis/violations.js";
 import { describeExample } from "../../src/report/sections.js";
 import { BRUTE } from "../checker/consistency/brute.js";
@@ -28,7 +28,7 @@ interface Judged {
 /** Lists each finding as it is printed, with the operations of its picture. */
 const listProofs = ({ history, verdict }: Judged) =>
   diagnose({ history, verdict }).violations.map((found) => ({
-    text: formatFindings([found], 100).join("\n"),
+    text: explainFindings([found], 100).join("\n"),
     operations: proofOf(found).operations.map(({ invoked, isReadBack, f, key, value }) => {
       const op = [...history.operations, ...(history.dumps ?? [])].find(
         (one) => one.invoked === invoked,

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { findEdgeCase } from "../../checker/edge-cases.js";
 import { judgeHistory } from "../../checker/judge.js";
-import { formatFindings } from "../../src/diagnosis/diagnosis-text.js";
+import { explainFindings, formatFindings } from "../../src/diagnosis/diagnosis-text.js";
 import { diagnose } from "../../src/diagnosis/violations.js";
 import type { ReportInput } from "../../src/report/report.js";
 import {
@@ -17,7 +17,7 @@ import {
 } from "../report/failed-walk.js";
 
 const print = (run: ReportInput): string => formatFindings(diagnose(run).violations, 90).join("\n");
-const printSteps = (run: ReportInput) => print(run).split("\n\n")[1]!.split("\n");
+const printSteps = (run: ReportInput) => print(run).trimEnd().split("\n\n")[0]!.split("\n");
 
 test("a walk of ten outages is shown step by step", async () => {
   const text = print(failedWalk());
@@ -33,26 +33,28 @@ test("an answer between two faults is shown between them, and nothing after the 
     [lastAnswer, isolate("partition 2", "n3"), end("partition 1"), mark("held", { messages: 1 })],
   ]);
   expect(printSteps(run)).toEqual([
-    " 1. No fault.",
-    " 2. n2 cut off.",
-    "  > n1 acknowledges runx = 1 (asked in step 1).",
-    " 3. n2 cut off, n1 killed and restarted. n3 leaves 1 write open.",
-    "  > n1 returns runx = nil.",
+    "1. No fault.",
+    "2. n2 cut off.                           n1 acknowledges x = 1 (asked in step 1).",
+    "3. n2 cut off, n1 killed and restarted.  n3 leaves 1 write open.",
+    "                                         n1 returns x = nil.  <- expected 1",
   ]);
 });
 
 test.each([
-  ["Unicode values", 'runKEY = "ü€鍵😀4"'],
-  ["empty text", 'runKEY = "" (stands for 4)'],
-  ["keys that end in a space", '"runKEY " = 4'],
-])("a write with the edge case %s appears as it was sent", (edgeCase, sent) => {
+  ["Unicode values", 'sent as "ü€鍵😀4"'],
+  ["empty text", 'sent as ""'],
+  ["keys that end in a space", 'the key is sent as "runKEY "'],
+])("a write with the edge case %s says once how it was sent", (edgeCase, sent) => {
   const keys = Array.from({ length: 1000 }, (_, i) => `u${i}`);
   const key = keys.find((one) => findEdgeCase(one, [edgeCase]) !== null)!;
   const run = recordRun([WALK, write("n1", key, 4), read("n2", key, null)], [edgeCase]);
-  expect(printSteps(run)[1]).toBe(`  > n1 acknowledges ${sent.replace("KEY", key)}.`);
+  expect(printSteps(run).map((line) => line.slice("1. No fault.  ".length))).toEqual([
+    `n1 acknowledges ${key} = 4 (${sent.replace("KEY", key)}).`,
+    `n2 returns ${key} = nil.  <- expected 4`,
+  ]);
 });
 
-test("the story of a write from an earlier walk begins there, and one from a script has none", () => {
+test("the story of a write from an earlier walk or script begins there", () => {
   const earlier = [write("n1", "x", 1), begin("kill 1", { nodes: ["n1"] }), end("kill 1")];
   const later = [WALK, read("n1", "x", 1), read("n1", "x", null)];
 
@@ -61,9 +63,70 @@ test("the story of a write from an earlier walk begins there, and one from a scr
     expect.objectContaining({ id: "kill 1" }),
   );
 
-  const run = recordRun([earlier, later]);
-  expect(diagnose(run).violations[0]!.story).toBeUndefined();
-  expect(print(run)).toContain("kill");
+  const script = mark("trial", { name: "n1 down" });
+  expect(printSteps(recordRun([script, earlier, later]))).toMatchInlineSnapshot(`
+    [
+      "1. No fault (trial "n1 down").  n1 acknowledges x = 1.",
+      "2. n1 killed and restarted.     n1 returns x = 1.",
+      "                                n1 returns x = nil.  <- expected 1",
+    ]
+  `);
+});
+
+test("a delete is called a delete, in the story and in the diagram", () => {
+  const run = recordRun([write("n1", "x", 1), write("n1", "x", null), read("n2", "x", 1)]);
+  const text = explainFindings(diagnose(run).violations, 90).join("\n");
+  expect(text).toMatch(/n1 acknowledges a delete of x[^]*\|-delete-\|/);
+  expect(text).not.toMatch(/write (of )?nil/);
+});
+
+test("a crash is told once, with the faults before it and the end of the log", () => {
+  const exit = { node: "n2", status: "exit code 2", log: ["panic: no leader"] };
+  const { history } = recordRun([
+    [write("n1", "x", 1), isolate("partition 1", "n1"), read("n2", "x", 1)],
+    [mark("exit", exit), end("partition 1"), mark("end", { interrupted: false })],
+  ]);
+  const verdict = judgeHistory(history, { expectedChecks: ["linearizable"] });
+  expect(print({ history, verdict, config: null, title: "" })).toMatchInlineSnapshot(`
+    "1. No fault.
+    2. n1 cut off.  n2 exits by itself (exit code 2).
+
+    Its log is logs/n2.log.
+      panic: no leader
+    "
+  `);
+});
+
+test("a new log line is shown with its file, its number and its count, in place of its time", () => {
+  const text = "2027/01/03 14:06:14.120 WARN: peer n2 marked dead";
+  const newLines = [{ source: "n1.log:212", text, count: 58 }];
+  const finding = { ...diagnose(failedWalk()).violations[0]!, newLines };
+  expect(formatFindings([finding], 90).slice(-3)).toEqual([
+    "New in the logs:",
+    "  n1.log:212  WARN: peer n2 marked dead  (58 times)",
+    "",
+  ]);
+});
+
+test("the story of a hang ends with all faults over", () => {
+  const service = { node: null, kind: "write" };
+  const { history } = recordRun([
+    [mark("baseline", { services: [service] }), mark("trial", { name: "n2 isolated" })],
+    [write("n1", "x", 1), isolate("partition 1", "n2"), read("n1", "x", 1), end("partition 1")],
+    [mark("reverted"), write("n1", "x", 2, "fail")],
+    mark("unrecovered", { lost: [{ ...service, error: "503 no quorum" }], waitedMs: 40_000 }),
+    mark("end", { interrupted: false }),
+  ]);
+  const verdict = judgeHistory(history, { expectedChecks: ["linearizable"] });
+  expect(print({ history, verdict, config: null, title: "" })).toMatchInlineSnapshot(`
+    "1. No fault.
+    2. n2 cut off.
+    3. All faults end.
+
+    40 s after the trial "n2 isolated", no write succeeds ("503 no quorum"). It did before.
+    That is the default limit. To allow more time, set --recovery-timeout.
+    "
+  `);
 });
 
 test("the trace of a walk has early lines of a node that took no part in the proof", () => {
@@ -92,18 +155,17 @@ test("a long proof is whole in the story, and the terminal says what it leaves o
   expect(diagnose(run).violations[0]!.story?.steps[0]!.events).toHaveLength(13);
   expect(printSteps(run)).toMatchInlineSnapshot(`
     [
-      " 1. No fault.",
-      "  > n1 acknowledges add 1 on runx.",
-      "  > n1 acknowledges add 2 on runx.",
-      "  > n1 acknowledges add 3 on runx.",
-      "  > n1 acknowledges add 4 on runx.",
-      "  > n1 acknowledges add 5 on runx.",
-      "  > … 3 more operations of the proof: see the HTML report",
-      "  > n1 acknowledges add 9 on runx.",
-      "  > n1 acknowledges add 10 on runx.",
-      "  > n1 acknowledges add 11 on runx.",
-      "  > n1 acknowledges add 12 on runx.",
-      "  > n2 returns runx = 77.",
+      "1. No fault.  n1 acknowledges add 1 on x.",
+      "              n1 acknowledges add 2 on x.",
+      "              n1 acknowledges add 3 on x.",
+      "              n1 acknowledges add 4 on x.",
+      "              n1 acknowledges add 5 on x.",
+      "              … 3 more operations of the proof: see the HTML report",
+      "              n1 acknowledges add 9 on x.",
+      "              n1 acknowledges add 10 on x.",
+      "              n1 acknowledges add 11 on x.",
+      "              n1 acknowledges add 12 on x.",
+      "              n2 returns x = 77.",
     ]
   `);
 });
@@ -130,6 +192,6 @@ test("the finding of a walk has one name for its key", () => {
     read("n2", "v4", null),
   ]);
   for (const run of [failedWalk(), inversion]) {
-    expect(new Set(print(run).match(/\w*v4/g))).toEqual(new Set(["runv4"]));
+    expect(new Set(print(run).match(/\w*v4/g))).toEqual(new Set(["v4"]));
   }
 });

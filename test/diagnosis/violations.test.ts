@@ -89,6 +89,9 @@ const describe = (input: ReportInput): readonly (readonly [string, string, strin
     sentenceText(why).replaceAll("\u00a0", " "),
   ]);
 
+const listSteps = (input: ReportInput): string =>
+  describeViolations(input)[0]!.violation.steps.join(" ");
+
 const partition = (
   phase: "begin" | "end",
   ms: number,
@@ -166,8 +169,9 @@ test("a stale read names the reader, the writer, and the partition that held the
 
 test("without that message, the report only names the fault", () => {
   for (const messages of [[], [REQUEST], [held("n3")], [REQUEST, held("n2")]]) {
-    const [[, , why] = []] = describe(inputOf(historyOf(STALE, CUT), messages));
-    expect(why).toMatchInlineSnapshot(`"Faults in that time: the partition at 0.005 s."`);
+    const input = inputOf(historyOf(STALE, CUT), messages);
+    expect(describe(input)[0]![2]).toBe("");
+    expect(listSteps(input)).toContain("n1 cannot send to n3");
   }
 });
 
@@ -188,18 +192,14 @@ const kill = (phase: "begin" | "end", index: number, value: Json): History["faul
   value,
 });
 
-test("a kill that made the node miss writes is named, and a partition without effect is not", () => {
+test("a kill that made the node miss writes is named, and a partition without effect is not blamed", () => {
   const idle = [CUT[0]!, { ...CUT[1]!, value: { effective: false } }];
   const calls = [...STALE, [2, "n1", "read", 1, 30, 32]] as const;
   const killed = [kill("begin", 1.6, { nodes: ["n3"] }), kill("end", 3.5, { effective: true })];
-  expect(describe(inputOf(historyOf(calls, idle)))[0]?.[2]).toBe("");
-  expect(describe(inputOf(historyOf(calls, [...idle, ...killed])))[0]?.[2]).toMatchInlineSnapshot(
-    `"Faults in that time: the kill at 0.000 s (n3 down)."`,
-  );
+  expect(listSteps(inputOf(historyOf(calls, idle)))).toContain("to n3 (without effect)");
+  expect(listSteps(inputOf(historyOf(calls, [...idle, ...killed])))).toContain("n3 killed");
   const both = killed.with(0, kill("begin", 1.6, { nodes: ["n2", "n3"] }));
-  expect(describe(inputOf(historyOf(calls, both)))[0]?.[2]).toMatchInlineSnapshot(
-    `"Faults in that time: the kill at event 1.6 (n2 and n3 down)."`,
-  );
+  expect(listSteps(inputOf(historyOf(calls, both)))).toContain("n2 and n3 killed");
 });
 
 test("a write that a node still lacks when the run is cut short is not called lost", () => {

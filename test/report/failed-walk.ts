@@ -112,7 +112,7 @@ export function failedWalk(): ReportInput {
     keyPrefix: "run",
     exchanges: [],
     logs: [log(2, "n1", "leads"), log(45, "n1", "<img> truncates runv4")],
-    walkTime: story?.steps[0]?.time,
+    story,
   });
   return { ...run, traces: [trace] };
 }

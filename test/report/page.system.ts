@@ -104,10 +104,10 @@ describe.skipIf(hasNoBrowser)("in a browser", () => {
 
     let above = 0;
     for (const [lane, text] of [
-      ["n2", "n2 acknowledges runv4 = 7."],
+      ["n2", "n2 acknowledges v4 = 7."],
       ["n1", "Links stop after 2 messages (n1→n3, n3→n1)."],
       ["n1", "<img> truncates runv4"],
-      ["n3", "n3 returns runv4 = nil."],
+      ["n3", "n3 returns v4 = nil."],
     ] as const) {
       const head = (await story.getByRole("columnheader", { name: lane }).boundingBox())!;
       const cell = (await story.locator("td", { hasText: text }).boundingBox())!;
@@ -115,11 +115,11 @@ describe.skipIf(hasNoBrowser)("in a browser", () => {
       expect(cell.y, text).toBeGreaterThan(above);
       above = cell.y;
     }
-    expect(await story.locator(".away").allInnerTexts()).toContain("n1 leaves runv2 = 2 open.");
-    expect(await story.locator(".away", { hasText: "runv4 = 7" }).count()).toBe(0);
+    expect(await story.locator(".away").allInnerTexts()).toContain("n1 leaves v2 = 2 open.");
+    expect(await story.locator(".away", { hasText: "v4 = 7" }).count()).toBe(0);
     expect(await page.locator(".story-steps li").count()).toBe(12);
 
-    const failed = story.getByText("At n3, runv5 = 5 fails.");
+    const failed = story.getByText("At n3, v5 = 5 fails.");
     expect(await failed.isVisible()).toBe(false);
     await story.getByRole("checkbox").check();
     await failed.click();

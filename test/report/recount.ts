@@ -232,12 +232,6 @@ function checkNames({ violation, picture, proof, calls, faults, check }: Found):
     if (rest.includes("replication message")) {
       check(begin < last && last < end, `the time of ${id}`);
     }
-    if (text.includes("Faults in that time") && proof.length > 1) {
-      check(
-        proof.some((call) => begin < call.end) && proof.some((call) => call.begin < end),
-        `the time of ${id}`,
-      );
-    }
   }
   if (picture.kind === "replicas") checkReplicas(picture, violation.key!, calls, check);
 }

@@ -107,12 +107,12 @@ longTest("a correct lock library passes drawn faults of single clients", async (
 longTest.each<[LibraryBug | ServerBug, RegExp]>([
   [
     "waits for a renewal that hangs",
-    /\d{4} ms later its library had not yet reported.* partition .*\(client 0 hit\)/,
+    /\d{4} ms later its library had not yet reported.* Client 0 cut off from n1/,
   ],
   ["tells half a lease late", /had not yet reported/],
   [
     "counts the lease from the reply",
-    /\d overlapping.* the delay in the trial "late replies to one client" \(client 1 hit\)/,
+    /\d overlapping.*trial "late replies to one client".* delay \(client 1\)/,
   ],
   ["releases the lease of another", /still held it/],
   ["only pretends to renew", /still held it/],

@@ -60,7 +60,7 @@ test.runIf(canRun)(
       defineStore("early"),
     );
     expect(exitCode, stdout + stderr).toBe(1);
-    expect(stdout).toMatch(/read nil after/);
+    expect(stdout).toMatch(/returns (\S+ = )?nil\. +<- expected/);
   },
 );
 

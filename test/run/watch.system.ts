@@ -23,7 +23,7 @@ test("--fail-fast ends at the first violation, reverts the faults, and still che
   const out = freshDir();
   const run = await kvtest([...INVALID_RUN, "--time-limit", "40", "--fail-fast", "--out", out]);
   expect(run.exitCode, run.stderr).toBe(1);
-  expect(run.stdout).toMatch(/^INVALID {2}[^]*\(not\slinearizable\)/);
+  expect(run.stdout).toMatch(/^INVALID {2}[^]* linearizable no /);
   const lines = readFileSync(join(out, "latest", "history.jsonl"), "utf8")
     .trimEnd()
     .split("\n");

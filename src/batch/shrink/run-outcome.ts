@@ -95,7 +95,7 @@ function describeViolations({
     // Findings are grouped by title, so the title must not depend on the counts of one run.
     title: explainPattern(violation.pattern).title,
     symptoms: [...symptoms[i]!],
-    cause: `${describeExample({ ...violation, why: (story ?? violation).why })} ${describeRest(violation)}`,
+    cause: `${describeExample(violation)} ${describeRest(violation)}`,
     picture: [...drawFinding({ violation, picture, story }, PICTURE_COLUMNS)],
     trial: findTrial(violation),
     lastFaults: [...new Set(violation.operations.flatMap((one) => findLastFault(one) ?? []))],

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { checkHistory } from "../../../checker/check-history.js";
-import { formatFindings } from "../../../src/diagnosis/diagnosis-text.js";
+import { explainFindings } from "../../../src/diagnosis/diagnosis-text.js";
 import { diagnose } from "../../../src/diagnosis/violations.js";
 import { events, inTurn } from "../history/in-turn.js";
 
@@ -102,7 +102,7 @@ test("a difference that a timeout explains does not hide one that it cannot expl
 test("the picture of final reads that differ shows what they returned", () => {
   const reads = [readAt(1, "get [:x nil] -> [:x 1]"), readAt(2, "get [:x nil] -> [:x 2]")];
   const { violations } = diagnose(check(inTurn("put [:x 1]", "put [:x 2]"), ...reads));
-  expect(formatFindings(violations, 100).join("\n")).toMatch(/\|-get 1-\|\n.*\|-get 2-\|/);
+  expect(explainFindings(violations, 100).join("\n")).toMatch(/\|-get 1-\|\n.*\|-get 2-\|/);
 });
 
 test.each([
