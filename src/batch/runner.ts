@@ -24,7 +24,7 @@ import {
 } from "../harness/worker.js";
 import { REFERENCE } from "../reference/reference.js";
 import type { FinishedRun } from "../run/result.js";
-import { countCores } from "../search/scheduler.js";
+import { countCores } from "../search/machine.js";
 import { type EndedRun, evaluateDirectory } from "./evaluations.js";
 
 export interface RunRequest {

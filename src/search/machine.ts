@@ -1,8 +1,8 @@
 /** Measures whether this machine has room for another cluster, or has too many. */
 
-import { statfsSync } from "node:fs";
+import { readFileSync, statfsSync } from "node:fs";
 import { availableParallelism } from "node:os";
-import { countCores, type Scheduler } from "./scheduler.js";
+import { join } from "node:path";
 
 /** What is left of a resource, in bytes. */
 type Space = { readonly [resource in "memory" | "disk space"]: number };
@@ -75,18 +75,19 @@ interface Following {
   readonly dir: string;
   /** Returns null if the number must not change now, as when the last change is still under way. */
   readonly listLags: () => Lags | null;
+  /** Changes the number of places. The clusters that run go on. */
+  readonly resize: (places: number) => void;
   readonly onWarning?: (text: string) => void;
 }
 
 /**
- * Gives the scheduler a place for each cluster that the machine can carry, until the returned
+ * Gives a pool a place for each cluster that the machine can carry, until the returned
  * function is called.
  *
  * The slowdown is measured with a short computation. Unlike the load average, that also shows the
  * quota of a container, and the neighbours of a virtual machine.
  */
-export function followMachine(scheduler: Scheduler, following: Following): () => void {
-  const { dir, listLags, onWarning } = following;
+export function followMachine({ dir, listLags, resize, onWarning }: Following): () => void {
   const freeAtFirst = measureSpace(dir);
   const cores = countCores();
   const lacking = new Set<string>();
@@ -102,12 +103,12 @@ export function followMachine(scheduler: Scheduler, following: Following): () =>
     if (clusters === null) return;
 
     const advice = advise({ slowdown, cores, free: measureSpace(dir), freeAtFirst }, clusters);
-    if (advice === "add") scheduler.resize(scheduler.places + 1);
+    if (advice === "add") resize(clusters.length + 1);
     overloads = typeof advice === "string" ? 0 : overloads + 1;
     if (typeof advice === "string") return;
     if (advice.lack === "processor time" && overloads % LASTING_READINGS !== 0) return;
 
-    if (clusters.length > 1) scheduler.resize(scheduler.places - 1);
+    if (clusters.length > 1) resize(clusters.length - 1);
     if (lacking.has(advice.lack)) return;
     lacking.add(advice.lack);
     onWarning?.(
@@ -136,4 +137,28 @@ function measureSpace(dir: string): Space {
     // The folder is gone, which the clusters will report.
     return { memory, "disk space": 0 };
   }
+}
+
+/**
+ * The files with the quota of processor time and its period, in versions 2 and 1 of control groups.
+ */
+const QUOTA_FILES = [["cpu.max"], ["cpu/cpu.cfs_quota_us", "cpu/cpu.cfs_period_us"]];
+
+/**
+ * How many cores this process can keep busy. In a container that may be a fraction of one; Node.js
+ * 20 ignores such a limit.
+ */
+export function countCores(controlGroup = "/sys/fs/cgroup"): number {
+  const quotas = QUOTA_FILES.map((files) => {
+    try {
+      const text = files.map((file) => readFileSync(join(controlGroup, file), "utf8")).join(" ");
+      const [quota, period] = text.split(/\s+/);
+      return Number(quota) / Number(period);
+    } catch {
+      return Infinity;
+    }
+  });
+
+  // Without a limit, the quota is "max" or -1.
+  return Math.min(availableParallelism(), ...quotas.filter((cores) => cores > 0));
 }

@@ -1,7 +1,6 @@
 /** Runs clusters side by side, as many as the machine has room for. */
 
-import { followMachine } from "./machine.js";
-import { countCores, Scheduler } from "./scheduler.js";
+import { countCores, followMachine } from "./machine.js";
 
 /** The place of one cluster in the pool. */
 export interface Slot {
@@ -24,7 +23,7 @@ export interface PoolOptions<Job> {
   readonly out: string;
   readonly signal?: AbortSignal;
   readonly onWarning?: (text: string) => void;
-  /** The job for a new cluster. After null, it is asked again whenever a place becomes free. */
+  /** The job for a new cluster. After null, it is asked again whenever a place becomes free. It must not throw. */
   readonly take: () => Job | null;
   /** Resolves when the cluster has ended. */
   readonly run: (job: Job, slot: Slot) => Promise<void>;
@@ -34,39 +33,71 @@ export interface PoolOptions<Job> {
  * Starts clusters until none runs and `take` has no job. One starts for each core at once, and more
  * follow for as long as the machine keeps up. Resolves with false if the pool was stopped.
  *
- * @throws the first error of `run`, when all clusters have ended
+ * A job is taken only when a place is free, so it can depend on the results so far.
+ *
+ * @param follow changes the number of places, unless `jobs` has set it
+ * @throws the first error of `run`. It stops the other clusters, and is thrown when they have ended.
  */
-export async function runPool<Job>(options: PoolOptions<Job>): Promise<boolean> {
-  const { jobs, out, signal, onWarning, take, run } = options;
-  const scheduler = new Scheduler(jobs ?? Math.ceil(countCores()), signal);
+export async function runPool<Job>(options: PoolOptions<Job>, follow = followMachine) {
+  const { jobs, out, onWarning, take, run } = options;
+  const stopped = new AbortController();
+  const signal = AbortSignal.any([stopped.signal, options.signal ?? stopped.signal]);
+  let places = jobs ?? Math.ceil(countCores());
+  // Makes the loop below look again whether it can start a cluster, or is done.
+  let wake = (): void => undefined;
+
+  const running = new Set<symbol>();
+  const parked = new Set<symbol>();
   // The clusters that have a place, each with its lag, or with null while it starts.
   const lags = new Map<symbol, number | null>();
-  const parked = new Set<symbol>();
+  const errors: unknown[] = [];
 
-  // While a place is empty, the last change is still under way, or there is no work for more.
-  const listLags = () => (lags.size === scheduler.places ? [...lags.values()] : null);
-  const stopFollowing =
-    jobs === null ? followMachine(scheduler, { dir: out, listLags, onWarning }) : null;
-
-  const occupy = async (job: Job, stepAside: () => void): Promise<void> => {
+  async function occupy(job: Job): Promise<void> {
     const id = Symbol("cluster");
+    running.add(id);
     lags.set(id, null);
     await run(job, {
-      signal: scheduler.signal,
+      signal,
       reportLag: (ms) => void (lags.has(id) && lags.set(id, ms)),
       park() {
         // A second cluster would disturb a store that may run only once. And if every cluster
         // hangs, the parked ones must not fill the memory.
-        if (jobs === 1 || parked.size >= scheduler.places || !lags.delete(id)) return false;
+        if (jobs === 1 || parked.size >= places || !lags.delete(id)) return false;
         parked.add(id);
-        stepAside();
+        wake();
         return true;
       },
       // Of the clusters that ask, only as many leave as are too many.
-      isSurplus: () => lags.size > scheduler.places && lags.delete(id),
-      stopAll: () => scheduler.stop(),
-    }).finally(() => lags.delete(id) || parked.delete(id));
-  };
-  await scheduler.run(() => take() ?? undefined, occupy).finally(() => stopFollowing?.());
-  return !scheduler.signal.aborted;
+      isSurplus: () => lags.size > places && lags.delete(id),
+      stopAll: () => stopped.abort(),
+    }).catch((error: unknown) => {
+      errors.push(error);
+      stopped.abort();
+    });
+    for (const clusters of [running, parked, lags]) clusters.delete(id);
+    wake();
+  }
+
+  const stopFollowing =
+    jobs === null &&
+    follow({
+      dir: out,
+      onWarning,
+      // While a place is empty, the last change is still under way, or there is no work for more.
+      listLags: () => (lags.size === places ? [...lags.values()] : null),
+      resize(count) {
+        places = count;
+        wake();
+      },
+    });
+
+  for (;;) {
+    const job = running.size - parked.size < places && !signal.aborted ? take() : null;
+    if (job !== null) void occupy(job);
+    else if (running.size === 0) break;
+    else await new Promise<void>((resolve) => (wake = resolve));
+  }
+  if (stopFollowing) stopFollowing();
+  if (errors.length > 0) throw errors[0];
+  return !signal.aborted;
 }

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { countCores } from "../../src/search/scheduler.js";
+import { countCores } from "../../src/search/machine.js";
 import { runSearch } from "../../src/search/search.js";
 import { plan } from "../batch/play-sweep.js";
 import { freshDir, until } from "../cli/kvtest.js";

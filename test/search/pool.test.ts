@@ -4,43 +4,53 @@ import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { countCores, Scheduler } from "../../src/search/scheduler.js";
+import { countCores } from "../../src/search/machine.js";
+import { runPool, type Slot } from "../../src/search/pool.js";
 import { freshDir } from "../cli/kvtest.js";
 
-/** Runs the jobs of a queue. A job ends when the test calls `end` for it. */
-function start(scheduler: Scheduler, queue: string[]) {
-  const running = new Map<string, (failure?: Promise<void>) => void>();
-  const done = scheduler.run(
-    () => queue.shift(),
-    (job) => new Promise<void>((resolve) => running.set(job, resolve)),
+/** Runs the jobs of a queue, with so many places at first. A job ends when the test calls `end` for it. */
+function start(places: number, queue: string[], signal?: AbortSignal) {
+  const running = new Map<string, { slot: Slot; resolve: (failure?: Promise<void>) => void }>();
+  let resize: (places: number) => void = () => undefined;
+  const done = runPool(
+    {
+      jobs: null,
+      out: ".",
+      signal,
+      take: () => queue.shift() ?? null,
+      run: (job, slot) => new Promise<void>((resolve) => running.set(job, { slot, resolve })),
+    },
+    (following) => {
+      ({ resize } = following);
+      resize(places);
+      return () => undefined;
+    },
   );
   const end = (job: string, failure?: Promise<void>): void => {
-    running.get(job)!(failure);
+    running.get(job)!.resolve(failure);
     running.delete(job);
   };
   const awaitRunning = (jobs: string) => expect.poll(() => [...running.keys()].join("")).toBe(jobs);
-  return { done, end, awaitRunning };
+  return { done, end, awaitRunning, resize, slotOf: (job: string) => running.get(job)!.slot };
 }
 
 test("a job begins when a place is free or is added, and waits for no earlier job", async () => {
-  const scheduler = new Scheduler(2);
-  const { done, end, awaitRunning } = start(scheduler, ["a", "b", "c", "d", "e"]);
+  const { done, end, awaitRunning, resize } = start(2, ["a", "b", "c", "d", "e"]);
   await awaitRunning("ab");
   end("b");
   await awaitRunning("ac");
-  scheduler.resize(3);
+  resize(3);
   await awaitRunning("acd");
   end("a");
   await awaitRunning("cde");
   for (const job of "cde") end(job);
-  await done;
+  expect(await done).toBe(true);
 });
 
 test("when a place is taken away, the jobs go on, and the first to end gets no successor", async () => {
-  const scheduler = new Scheduler(2);
-  const { done, end, awaitRunning } = start(scheduler, ["a", "b", "c", "d"]);
+  const { done, end, awaitRunning, resize } = start(2, ["a", "b", "c", "d"]);
   await awaitRunning("ab");
-  scheduler.resize(1);
+  resize(1);
   for (const [ending, next] of ["ab", "bc", "cd", "d"]) {
     end(ending!);
     await awaitRunning(next ?? "");
@@ -50,7 +60,7 @@ test("when a place is taken away, the jobs go on, and the first to end gets no s
 
 test("a source that had no job is asked again when one ends, for all free places", async () => {
   const queue = ["a"];
-  const { end, awaitRunning } = start(new Scheduler(2), queue);
+  const { end, awaitRunning } = start(2, queue);
   queue.push("b", "c");
   end("a");
   await awaitRunning("bc");
@@ -58,27 +68,24 @@ test("a source that had no job is asked again when one ends, for all free places
 
 test.each(["stop", "interruption"])("no job begins after a %s", async (how) => {
   const interruption = new AbortController();
-  const scheduler = new Scheduler(1, interruption.signal);
   const queue = ["a", "b"];
-  const { done, end } = start(scheduler, queue);
-  if (how === "stop") scheduler.stop();
+  const { done, end, slotOf } = start(1, queue, interruption.signal);
+  if (how === "stop") slotOf("a").stopAll();
   else interruption.abort();
 
-  expect(scheduler.signal.aborted).toBe(true);
+  expect(slotOf("a").signal.aborted).toBe(true);
   end("a");
-  await done;
-  expect(queue).toEqual(["b"]);
+  expect([await done, queue]).toEqual([false, ["b"]]);
 });
 
 test("the error of a job stops the others, and is thrown when they have ended", async () => {
-  const scheduler = new Scheduler(2);
   const queue = ["a", "b", "c"];
-  const { done, end } = start(scheduler, queue);
+  const { done, end, slotOf } = start(2, queue);
   let thrown: unknown;
   const caught = done.catch((error: unknown) => (thrown = error));
 
   end("a", Promise.reject(new Error("first")));
-  await expect.poll(() => scheduler.signal.aborted).toBe(true);
+  await expect.poll(() => slotOf("b").signal.aborted).toBe(true);
   expect(thrown).toBeUndefined();
   end("b", Promise.reject(new Error("second")));
   await caught;
@@ -100,21 +107,20 @@ test.each([
   expect(countCores(dir)).toBe(cores);
 });
 
-test("a job that steps aside lets the next one begin, and is still waited for", async () => {
-  const jobs = ["waits", "works"];
-  const ended: string[] = [];
-  let endWait = (): void => undefined;
+test("a parked job lets the next one begin, and is still waited for", async () => {
+  const { done, end, awaitRunning, slotOf } = start(1, ["a", "b", "c"]);
+  let isDone = false;
+  void done.then(() => (isDone = true));
+  expect(slotOf("a").park()).toBe(true);
+  await awaitRunning("ab");
 
-  await new Scheduler(1).run(
-    () => jobs.shift(),
-    async (job, stepAside) => {
-      if (job === "waits") {
-        stepAside();
-        await new Promise<void>((resolve) => (endWait = resolve));
-      }
-      endWait();
-      ended.push(job);
-    },
-  );
-  expect(ended).toEqual(["works", "waits"]);
+  // No more are parked than there are places.
+  expect(slotOf("b").park()).toBe(false);
+  end("b");
+  await awaitRunning("ac");
+  end("c");
+  await awaitRunning("a");
+  expect(isDone).toBe(false);
+  end("a");
+  await done;
 });
