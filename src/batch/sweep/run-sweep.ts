@@ -5,23 +5,33 @@
 
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
+import { findDetails } from "../../../checker/checks.js";
+import { isEvidence } from "../../../checker/judge.js";
+import type { KindFigures } from "../../../checker/run/performance-details.js";
+import { wasMachineBusy } from "../../../checker/run/performance-text.js";
 import type { RunObserver } from "../../core/observer.js";
 import { writeFileAtomically, writeJson } from "../../directory/create-run.js";
 import { CLUSTERS_DIR } from "../../directory/files.js";
 import { updateIndex } from "../../directory/update-index.js";
 import { requireResourcesOfAll } from "../../harness/requirements.js";
 import { renderSvgFile } from "../../report/chart/svg-chart.js";
+import type { FinishedRun } from "../../run/result.js";
 import { WHOLE } from "../../search/part.js";
-import { keepSettled, listClusterRecords, type SearchRecord } from "../../search/records.js";
+import {
+  keepSettled,
+  listClusterRecords,
+  type RunSummary,
+  type SearchRecord,
+  type Speed,
+} from "../../search/records.js";
 import { runSearch, type SearchOptions, type SearchProgress } from "../../search/search.js";
+import { summarizeRun } from "../../search/summary.js";
 import { openSuiteResults } from "../ci/suite-results.js";
 import { limitJobs, withRunner } from "../runner.js";
-import { summarizeWithFigures } from "./figures.js";
 import { chooseWalk, chooseWholeRun, lacksEvidence, listOpenChecks } from "./next-job.js";
 import { type PlannedSweep, SHARES } from "./plan-sweep.js";
 import { formatArguments, SWEEP_FILES } from "./settings.js";
-import { listSweepCharts } from "./sweep-charts.js";
-import { renderSweep } from "./sweep-page.js";
+import { listSweepCharts, renderSweep } from "./sweep-page.js";
 import { reportSweep, type SweepReport } from "./sweep-report.js";
 
 export interface SweepControls {
@@ -30,7 +40,7 @@ export interface SweepControls {
   readonly signal: AbortSignal;
   /** Gets the warnings of all runs, and the progress of those that have the machine to themselves. */
   readonly observer: RunObserver;
-  /** Called when such a run begins, with words such as `measuring W=2 (2 of 5)`. */
+  /** Called when such a run begins, with words such as `W=2 (2 of 5)`. */
   readonly onRun?: (title: string) => void;
   /** Gets the table once all settings are measured. */
   readonly onMeasured?: (report: SweepReport) => void;
@@ -95,9 +105,7 @@ export async function runPlannedSweep(plan: PlannedSweep, controls: SweepControl
           const isWhole = "draw" in share;
           const isAlone = isWhole && !isSimulated;
           if (isAlone) {
-            controls.onRun?.(
-              `measuring ${setting.name} (${setting.index + 1} of ${settings.length})`,
-            );
+            controls.onRun?.(`${setting.name} (${setting.index + 1} of ${settings.length})`);
           }
 
           // A cluster ends at its first violation, so it must not expect what is known to fail.
@@ -172,4 +180,38 @@ export async function runPlannedSweep(plan: PlannedSweep, controls: SweepControl
   }
   updateIndex(out, observer);
   return { dir, report: ended };
+}
+
+/** What a sweep keeps of a run. It measures nothing itself: the figures are those of the verdict. */
+function summarizeWithFigures(run: FinishedRun): RunSummary {
+  const { verdicts, expectedChecks } = run.verdict;
+  // A run that has nothing left to refute is evidence like any other.
+  const lacking = verdicts.filter(
+    (one) =>
+      isEvidence(one) &&
+      one.status !== "valid" &&
+      one.checker !== "expected" &&
+      expectedChecks.includes(one.checker),
+  );
+  const worst = lacking.find(({ status }) => status === "invalid") ?? lacking[0];
+  const details = findDetails(verdicts, "statistics");
+  return {
+    ...summarizeRun(run),
+    problem: worst && { status: worst.status, because: worst.because },
+    figures: details
+      ? {
+          read: selectSpeed(details.read),
+          write: selectSpeed(details.write),
+          wasBusy: wasMachineBusy(details),
+        }
+      : undefined,
+  };
+}
+
+function selectSpeed(figures: KindFigures | null): Speed | null {
+  if (!figures?.latency) return null;
+
+  const { p50, p99 } = figures.latency;
+  const mediansMs = figures.windows.map(({ latency }) => Number(latency.p50.ms.toPrecision(3)));
+  return { p50, p99, throughput: figures.throughput ?? 0, mediansMs };
 }
