@@ -61,6 +61,8 @@ const CALM: Trial = {
   name: NO_FAULT,
   actions: [{ kind: "load", load: { requests: "max" } }, awaitWrites(CALM_WRITES), wait(CALM_MS)],
 };
+/** The share of its time limit for which a run without `--trials` has no fault at first. */
+const USUAL_SHARE = 0.1;
 /** So many walks does `--trials walk` run, which lets each kind of fault have one. */
 const WALKS = 4;
 /** A run with random trials tries a kind of fault this often before it counts as without effect. */
@@ -99,7 +101,7 @@ export function createStandardPlan({ test, database }: PlanInput, problems: stri
     if (mayBegin(input, trial, known, estimateDuration(known))) known.push(trial);
   }
 
-  // The baseline decides which faults are drawn, unless there are only scripts.
+  // The baseline decides which faults are drawn, unless there are only named trials.
   const hasDrawnFaults = names === undefined || trials.some(({ isWalk }) => isWalk);
   return {
     kind: "standard",
@@ -142,21 +144,6 @@ class PlanProgress {
   }
 
   async *trials(): ReturnType<Plan["trials"]> {
-    yield* this.#runAll();
-
-    const { trials, untested } = this.#arrange();
-    const late = trials
-      .filter(({ name }) => !this.#done.some((done) => done.name === name))
-      .map(({ name }) => ({ what: name, why: "no time; add --trials all", isOptIn: true }));
-    return [...late, ...untested];
-  }
-
-  #arrange(): ReturnType<typeof arrangeTrials> {
-    this.#arranged ??= arrangeTrials(this.#input, this.#run);
-    return this.#arranged;
-  }
-
-  *#runAll(): Generator<Trial, void, TrialResult> {
     const input = this.#input;
     const { nemesis, timeLimitMs } = input.test;
     for (let trial = this.#findNext(); trial !== undefined; trial = this.#findNext()) {
@@ -171,6 +158,17 @@ class PlanProgress {
       const drawn = drawSingleFault(input, kind, { forMs, turn });
       yield* this.#runTrial(addMargins(input, drawn, this.#done.length));
     }
+
+    const { trials, untested } = this.#arrange();
+    const late = trials
+      .filter(({ name }) => !this.#done.some((done) => done.name === name))
+      .map(({ name }) => ({ what: name, why: "no time; add --trials all", isOptIn: true }));
+    return [...late, ...untested];
+  }
+
+  #arrange(): ReturnType<typeof arrangeTrials> {
+    this.#arranged ??= arrangeTrials(this.#input, this.#run);
+    return this.#arranged;
   }
 
   /** Each measurement may change the plan, so the trials that are done are known by their names. */
@@ -264,13 +262,13 @@ const shortenForSimulation = (cast: Cast, { database }: PlanInput): Cast => ({
 });
 
 /**
- * Whether a kind runs its fixed scripts. If the test has settings for the kind, its faults are
+ * Whether a kind runs its named trials. If the test has settings for the kind, its faults are
  * drawn from those settings instead.
  */
 const isPlanned = (input: PlanInput, kind: string): boolean =>
   PLANNED_KINDS.includes(kind) && !hasSettings(input, kind);
 
-/** Whether fixed scripts may use this kind. */
+/** Whether named trials may use this kind. */
 const isWanted = (input: PlanInput, kind: string): boolean =>
   input.test.nemesis.faults.includes(kind) &&
   (isPlanned(input, kind) || !PLANNED_KINDS.includes(kind));
@@ -292,7 +290,9 @@ export function arrangeTrials(input: PlanInput, measured: Measured, problems: st
     .filter(({ obstacle }) => obstacle === undefined)
     .map((trial) => (trial.isWalk ? drawPlannedWalk(input, cast, walks++) : trial));
   const possible = addMeasurement(input, cast, drawn);
-  const ordered = nemesis.trials === undefined ? possible : order(possible, seed);
+  // The plots of a run must show what is normal, so it begins under the usual load without a fault.
+  const usual: Trial = { name: NO_FAULT, actions: [wait(USUAL_SHARE * input.test.timeLimitMs)] };
+  const ordered = nemesis.trials === undefined ? [usual, ...possible] : order(possible, seed);
   const untested = chosen.flatMap(({ name, obstacle }) =>
     obstacle ? { what: name, why: obstacle } : [],
   );
@@ -349,10 +349,10 @@ function addMargins({ test }: PlanInput, trial: Trial, place: number): Trial {
 }
 
 /**
- * The scripts of all kinds of the test. The kinds take turns, so that a short run has the most
+ * The named trials of all kinds of the test. The kinds take turns, so that a short run has the most
  * informative ones of each.
  */
-function listScripts(input: PlanInput, cast: Cast): readonly Candidate[] {
+function listNamedTrials(input: PlanInput, cast: Cast): readonly Candidate[] {
   const { nemesis, nodes } = input.test;
   const { faults: supported } = input.database.support;
 
@@ -402,7 +402,7 @@ function listScripts(input: PlanInput, cast: Cast): readonly Candidate[] {
       .map((trial, i) => ({
         ...trial,
         hasRoles: cast.hasRoles || undefined,
-        // The first script gets no obstacle, so that a kind that is not supported at all is
+        // The first trial gets no obstacle, so that a kind that is not supported at all is
         // refused.
         obstacle: i === 0 ? undefined : (findDataLoss(cast, trial) ?? findUnsupported(trial)),
       }));
@@ -427,7 +427,7 @@ function listWholePlan(input: PlanInput, cast: Cast): readonly Candidate[] {
   const { nemesis } = input.test;
 
   // Walks and the measurement choose their faults themselves, whatever the settings of a kind are.
-  const hasScripts = nemesis.faults.some((kind) => isPlanned(input, kind));
+  const hasNamedTrials = nemesis.faults.some((kind) => isPlanned(input, kind));
   const count = nemesis.trials !== undefined && hasWalks(input) ? WALKS : 0;
   const walks = Array.from({ length: count }, () => UNDRAWN_WALK);
 
@@ -445,15 +445,15 @@ function listWholePlan(input: PlanInput, cast: Cast): readonly Candidate[] {
 
   return [
     CALM,
-    ...listScripts(input, cast),
-    ...(hasScripts ? [measurement, ...walks] : unmeasured),
+    ...listNamedTrials(input, cast),
+    ...(hasNamedTrials ? [measurement, ...walks] : unmeasured),
   ].filter((trial) => trial !== null);
 }
 
 /**
- * Applies `--trials`: the scripts that it does not name get an obstacle.
+ * Applies `--trials`: the trials that it does not name get an obstacle.
  *
- * `plan` has the scripts of this cluster. `other` has those that it would have with a leader if it
+ * `plan` has the trials of this cluster. `other` has those that it would have with a leader if it
  * has no leader, and the reverse. The names in `other` are accepted too, because only the baseline
  * shows which is the case.
  */
@@ -471,15 +471,15 @@ function select(
   const find = (text: string): readonly Candidate[] => {
     const own = match(text, plan);
     // Without a leader, every node gets the trial of a role, if it exists for single nodes.
-    const borrowed = match(text, other).flatMap((script) => {
+    const borrowed = match(text, other).flatMap((trial) => {
       const ofNodes =
-        script.hasRoles === true
-          ? plan.filter(({ family }) => family && family === script.family)
+        trial.hasRoles === true
+          ? plan.filter(({ family }) => family && family === trial.family)
           : [];
-      if (ofNodes.length === 0) return script;
+      if (ofNodes.length === 0) return trial;
 
       // The measurement shows which of them must be waited for.
-      const isAimed = script.aims?.includes("all-served");
+      const isAimed = trial.aims?.includes("all-served");
       return [...ofNodes, ...plan.filter(({ measuresFailover }) => measuresFailover && isAimed)];
     });
     const known = [...new Set(plan.map(({ name }) => name))].join(", ");
@@ -496,12 +496,12 @@ function select(
   const wanted = including.flatMap(find);
 
   const wantsAll = including.includes("all");
-  const added = new Set(wanted.filter((script) => !plan.includes(script)));
-  const chosen = [...plan, ...added].map((script): Candidate => {
-    if (wanted.includes(script) && !unwanted.includes(script)) return script;
+  const added = new Set(wanted.filter((trial) => !plan.includes(trial)));
+  const chosen = [...plan, ...added].map((trial): Candidate => {
+    if (wanted.includes(trial) && !unwanted.includes(trial)) return trial;
 
-    const name = wantsAll ? script.name : "the other trials";
-    return { ...script, name, obstacle: "not selected" };
+    const name = wantsAll ? trial.name : "the other trials";
+    return { ...trial, name, obstacle: "not selected" };
   });
 
   if (problems.length === 0 && chosen.every(({ obstacle }) => obstacle !== undefined)) {
@@ -512,12 +512,12 @@ function select(
 }
 
 /** The seed shuffles the trials, but that without faults and the measurement come first. */
-function order(scripts: readonly Trial[], seed: number): readonly Trial[] {
+function order(trials: readonly Trial[], seed: number): readonly Trial[] {
   const rank = (trial: Trial): number => {
     if (trial.name === NO_FAULT) return 0;
     return trial.measuresFailover ? 1 : 2;
   };
-  return shuffle(scripts, createDraw(seed, 0, "trials"), "order").toSorted(
+  return shuffle(trials, createDraw(seed, 0, "trials"), "order").toSorted(
     (a, b) => rank(a) - rank(b),
   );
 }

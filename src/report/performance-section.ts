@@ -43,7 +43,7 @@ export function renderPerformance(details: PerformanceDetails): Html {
 
   const plots = kinds.map(
     ({ kind, name, figures }, i) =>
-      html`<h3>${name} <span class="note">${describeSpeed(figures)}</span></h3>${i === 0 ? html`<div id="plots-names" class="names"></div>` : null}<div id="${kind}-latency" class="latency" role="img" aria-label="Latency of ${kind}s over time"></div><div id="${kind}-throughput" class="throughput" role="img" aria-label="${name} per second over time"></div>`,
+      html`<h3>${name} <span class="note">${figures.duringFaults && figures.outsideFaults ? `outside faults: ${describeSpeed(figures.outsideFaults)}` : describeSpeed(figures)}</span></h3>${i === 0 ? html`<div id="plots-names" class="names"></div>` : null}<div id="${kind}-latency" class="latency" role="img" aria-label="Latency of ${kind}s over time"></div><div id="${kind}-throughput" class="throughput" role="img" aria-label="${name} per second over time"></div>`,
   );
   const rows = kinds.flatMap(({ name, figures }) => [
     renderRow(name, figures),

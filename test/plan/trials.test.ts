@@ -53,17 +53,18 @@ longTest("the seed varies the order and the timing of the trials, but not which 
 });
 
 test.each(["0.5s", "3s", "15s", "5m"])(
-  "a run of %s with partitions and kills isolates and kills the leader",
+  "a run of %s with partitions and kills begins without a fault, and isolates and kills the leader",
   async (timeLimit) => {
     const resolved = planReference({ nemesis: "partition,kill", timeLimit });
     const { trials } = await unfoldPlan(resolved);
 
     // The time limit shortens no trial, and only keeps further ones from beginning.
     const ofSuite = unfold(planReference({ nemesis: "partition,kill", timeLimit: "1h" })).trials;
-    expect(trials.slice(0, 2).map(({ name }) => name)).toEqual(["leader isolated", "leader down"]);
-    expect(trials.slice(0, 2).map(listWaits)).toEqual(ofSuite.slice(0, 2).map(listWaits));
+    const names = ["no fault", "leader isolated", "leader down"];
+    expect(trials.slice(0, 3).map(({ name }) => name)).toEqual(names);
+    expect(trials.slice(1, 3).map(listWaits)).toEqual(ofSuite.slice(1, 3).map(listWaits));
     expect(estimateDuration(trials)).toBeGreaterThanOrEqual(resolved.test.timeLimitMs);
-    expect(estimateDuration(trials.slice(1, -1))).toBeLessThan(resolved.test.timeLimitMs);
+    expect(estimateDuration(trials.slice(2, -1))).toBeLessThan(resolved.test.timeLimitMs);
   },
 );
 

@@ -174,9 +174,9 @@ describe.skipIf(hasNoBrowser)("in a browser", () => {
 
     for (const names of ["#plots-names span", "#lanes-names span"]) {
       expect(await page.locator(names).allInnerTexts()).toEqual([
+        "no fault",
         "leader isolated",
         "one follower isolated",
-        "leader in a minority",
       ]);
     }
     expect(await page.locator("#report").innerText()).not.toMatch(/\bf\d+\b/);

@@ -770,7 +770,16 @@ export function recountFigures(dir: string): readonly string[] {
       longestOutageMs === 0 ? "always available" : `unavailable for ${formatDuration(downMs)}`;
     const allUnsent = kinds.read.figures.unsent + kinds.write.figures.unsent;
     expect(terminal.toLowerCase(), dir).toContain(squeeze(`${kind}s ${line}`));
-    expectRow(name, `${formatRate(throughput)};`, speed);
+    // The heading of a plot says what is normal.
+    const calm = figures.duringFaults && figures.outsideFaults;
+    const normal = calm ?? figures;
+    const [usual, , slow] = showLatency(normal.latency);
+    expectRow(
+      name,
+      calm ? "outside faults:" : "",
+      `${formatRate(normal.throughput)};`,
+      normal.latency === null ? "latency not measured" : `p50 ${usual}, p99 ${slow}`,
+    );
     for (const text of [terminal, page]) {
       expect(text.toLowerCase().replace("reads and writes were", `${kind}s were`), dir).toContain(
         squeeze(`${kind}s were ${service}`),

@@ -393,6 +393,11 @@ function checkTitle(found: Found): void {
       proof.some((cas) => cas.f === "cas" && proof.some((other) => isRival(cas, other))),
       "the title",
     );
+  } else if (pattern === "wrong refusal") {
+    check(
+      proof.some(({ f, type }) => f === "cas" && type === "fail"),
+      "the title",
+    );
   } else if (pattern === "no order") check(proof.length > 1, "the title");
   else {
     const isFailed = (read: Call): boolean =>

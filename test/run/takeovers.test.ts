@@ -165,6 +165,7 @@ longTest(
       /^unknown: .*[56] of 16 keys that kvtest tried were still blocked after n1 had been cut off for 1[89]/,
     );
     expect(listTrials(history).map(({ name }) => name)).toEqual([
+      "no fault",
       "leader isolated",
       "leader isolated",
     ]);
