@@ -26,9 +26,9 @@ longTest(
     const { exitCode, text } = await runWithoutNode(3);
 
     expect(exitCode).toBe(1);
-    expect(text.match(/outage of writes[^,]*|writes of some keys stop/g)).toMatchInlineSnapshot(`
+    expect(text.match(/Outage of writes[^,]*|writes of some keys stop/g)).toMatchInlineSnapshot(`
     [
-      "outage of writes of some keys: 6.42 s",
+      "Outage of writes of some keys: 6.42 s",
       "writes of some keys stop",
     ]
   `);

@@ -34,7 +34,6 @@ if (isRestarted && has("panics-at-first-restart") && !existsSync(`${data}/again`
   writeFileSync(`${data}/again`, "");
   panic();
 }
-if (has("exits-quietly", "n1")) setTimeout(() => process.exit(0), 4000);
 
 /** Key -> [counter, writer, value]. */
 const state = new Map();
@@ -173,6 +172,7 @@ const server = createServer(async (incoming, response) => {
     // Requests before the run do not count.
     const isLate = (served += Number(!incoming.url.includes("probe"))) > 20;
     if (isLate && (has("all-panic") || has("one-panics", "n2"))) panic();
+    if (isLate && has("exits-quietly", "n1")) process.exit(0);
     if (isLate && (has("all-hang") || has("one-hangs", "n3"))) return null;
     if (has("deadlocks-without-quorum") && hasLostQuorum) return null;
     if (
