@@ -56,7 +56,7 @@ process.on("disconnect", () => process.exit());
 /** Runs one job. Then the process exits, unless it can take another job. */
 async function work(
   id: number,
-  { test, options, isEvaluated = false, sharesWorker = false }: WorkerJob,
+  { test, options, sharesWorker = false }: WorkerJob,
   picksTrials: boolean,
 ): Promise<JobOutcome> {
   const aborted = new AbortController();
@@ -67,15 +67,8 @@ async function work(
 
   const resolved = await unpackTest(test);
 
-  let result;
-  if (!isEvaluated) {
-    const picking = picksTrials && { pickTrial: await connectSearch(id, test.test.simulated) };
-    result = await runResolvedTest(resolved, { ...options, ...control, ...picking });
-  } else {
-    const { evaluateTest } = await import("./batch/evaluations.js");
-    const runOptions = options && { ...options, ...control };
-    result = await evaluateTest(resolved, runOptions);
-  }
+  const picking = picksTrials && { pickTrial: await connectSearch(id, test.test.simulated) };
+  const result = await runResolvedTest(resolved, { ...options, ...control, ...picking });
 
   const takesMore = sharesWorker || test.test.simulated === true;
   const outcome: JobOutcome = { kind: "done", result };

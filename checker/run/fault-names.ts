@@ -32,7 +32,7 @@ export const nameFaultByTime = (kind: string, ms: number): string =>
 
 /**
  * The name of each fault that began, by its id. A fault is named after its trial if it is the only
- * fault of its kind in a script, as in `the partition in the trial "leader isolated"`. Otherwise it
+ * fault of its kind in a named trial, as in `the partition in the trial "leader isolated"`. Otherwise it
  * is named by its time.
  */
 export const nameFaults = memoize((history: History): ReadonlyMap<string, string> => {

@@ -282,6 +282,10 @@ export type SituationId = keyof typeof SITUATIONS;
 // The object above has no other keys.
 export const SITUATION_IDS = Object.keys(SITUATIONS) as readonly SituationId[];
 
+/** The words for a situation, or undefined if there is none with this id. */
+export const nameSituation = (id: string): string | undefined =>
+  Object.entries(SITUATIONS).find(([own]) => own === id)?.[1].name;
+
 /**
  * Counts how often each situation happened. Returns null if kvtest did not record the history, or
  * injected no fault.

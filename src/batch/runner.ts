@@ -10,32 +10,14 @@ import { explainNoDataDisk } from "../../nemesis/host/data-disk.js";
 import { killChild } from "../../nemesis/host/run-program.js";
 import { Guardian } from "../cluster/guardian.js";
 import { hasOwnCode } from "../config/resolve-test.js";
-import { completeObserver, type RunObserver } from "../core/observer.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import { keepProof } from "../harness/keep-proof.js";
 import { chooseNetwork, requireResources } from "../harness/requirements.js";
 import type { RunControls } from "../harness/run-controls.js";
-import {
-  type Controls,
-  describeRunError,
-  packTest,
-  TestWorker,
-  type WorkerJob,
-} from "../harness/worker.js";
+import { packTest, TestWorker } from "../harness/worker.js";
 import { REFERENCE } from "../reference/reference.js";
 import type { FinishedRun } from "../run/result.js";
 import { countCores } from "../search/machine.js";
-import { type EndedRun, evaluateDirectory } from "./evaluations.js";
-
-export interface RunRequest {
-  readonly test: ResolvedTest;
-  /** Where the run directory is written. With null, the test is simulated in memory. */
-  readonly kept: WorkerJob["options"];
-  /** Whether the run may share its worker, and needs a report only for a finding. Default: false. */
-  readonly isOneOfMany?: boolean;
-  /** These get the events of the run in place of the observer of the runner. */
-  readonly observer?: Partial<RunObserver>;
-}
 
 interface RunnerOptions {
   /** The name under which the workers appear in the list of processes. */
@@ -44,17 +26,10 @@ interface RunnerOptions {
   readonly signal: AbortSignal;
   /** What becomes of the output of the user's code. Default: ignore. */
   readonly output?: "inherit" | "ignore";
-  /** Receives the progress of the runs of `evaluate`. */
-  readonly observer?: Partial<RunObserver>;
-  /** Gets each note about the programs and settings once, if the command has not printed them. */
-  readonly onNote?: (text: string) => void;
 }
 
 /** Calls `work` with a new runner. No worker process is left when the promise settles. */
-export async function withRunner<T>(
-  options: RunnerOptions,
-  work: (runner: Runner) => Promise<T>,
-): Promise<T> {
+export async function withRunner<T>(options: RunnerOptions, work: (runner: Runner) => Promise<T>) {
   const runner = new Runner(options);
   try {
     return await work(runner);
@@ -75,7 +50,7 @@ interface SharedWorker {
   runs: number;
 }
 
-type Job = Omit<WorkerJob, "test">;
+type RunJob = (worker: TestWorker) => Promise<FinishedRun>;
 
 export class Runner {
   readonly #options: RunnerOptions;
@@ -85,7 +60,6 @@ export class Runner {
   /** The workers that have ended a simulation, and wait for another. */
   readonly #idle: TestWorker[] = [];
   readonly #shared = new Set<SharedWorker>();
-  readonly #notes = new Set<string>();
 
   constructor(options: RunnerOptions) {
     this.#options = options;
@@ -93,48 +67,15 @@ export class Runner {
   }
 
   /** Does what `runResolvedTest` does, in a worker. A cluster of a search may share that. */
-  run(
-    test: ResolvedTest,
-    { signal, observer, pickTrial, ...options }: RunControls,
-    isInSearch = false,
-  ): Promise<FinishedRun> {
-    // A job that is not evaluated returns the result of `runResolvedTest`.
-    const send = (watching: RunObserver) =>
-      this.#send(
-        test,
-        { options, sharesWorker: isInSearch && canShareWorker(test) },
-        { signal, observer: watching, pickTrial },
-      ) as Promise<FinishedRun>;
-    return keepProof(test, { observer }, send);
-  }
-
-  /**
-   * Runs a test in a worker and evaluates it. Never rejects. Resolves with null if the run was
-   * interrupted or stopped; nothing is left of it then.
-   */
-  async evaluate(
-    { test, kept, isOneOfMany = false, observer: own }: RunRequest,
-    stop?: AbortSignal,
-  ): Promise<EndedRun | null> {
-    const signal = AbortSignal.any([this.#options.signal, ...(stop ? [stop] : [])]);
-    try {
-      signal.throwIfAborted();
-      const isAdditional = isOneOfMany && test.test.simulated !== true;
-      const sharesWorker = isAdditional && canShareWorker(test);
-      const job = { options: kept && { ...kept, isAdditional }, sharesWorker, isEvaluated: true };
-
-      // Such a job returns the result of `evaluateTest`.
-      const send = (observer: RunObserver) =>
-        this.#send(test, job, { signal, observer }) as Promise<EndedRun | null>;
-      const observer = { ...completeObserver(this.#options.observer), ...own };
-      const ended = await keepProof(test, { observer }, send);
-      // Without a result, the worker has died after its history had proven a violation.
-      return ended === null || "result" in ended ? ended : await evaluateDirectory(ended);
-    } catch (error) {
-      if (signal.aborted) return null;
-      const text = describeRunError(error).split("\n").slice(0, 3).join(" ").slice(0, 300);
-      return { result: null, error: text, dir: null };
-    }
+  run(test: ResolvedTest, controls: RunControls, isInSearch = false): Promise<FinishedRun> {
+    const { signal: own = this.#options.signal, observer: _, pickTrial, ...options } = controls;
+    const signal = AbortSignal.any([this.#options.signal, own]);
+    const sharesWorker = isInSearch && canShareWorker(test);
+    return keepProof(test, controls, (observer) => {
+      const job = { test: packTest(test), options, sharesWorker };
+      const run = (worker: TestWorker) => worker.run(job, { signal, observer, pickTrial });
+      return sharesWorker ? this.#runShared(test, run) : this.#runAlone(test, run);
+    });
   }
 
   async close(): Promise<void> {
@@ -143,28 +84,21 @@ export class Runner {
     await this.#guardian.close();
   }
 
-  async #send(test: ResolvedTest, job: Job, controls: Controls): Promise<unknown> {
-    const packed = { ...job, test: packTest(test) };
-    const signal =
-      controls.signal === undefined
-        ? this.#options.signal
-        : AbortSignal.any([this.#options.signal, controls.signal]);
-    const run = (worker: TestWorker) => worker.run(packed, { ...controls, signal });
-
-    if (job.sharesWorker === true) {
-      const shared = this.#findShared(test);
-      shared.runs++;
-      const worker = await shared.worker;
-      try {
-        return await run(worker);
-      } finally {
-        if (--shared.runs === 0) {
-          this.#shared.delete(shared);
-          await worker.close();
-        }
+  async #runShared(test: ResolvedTest, run: RunJob): Promise<FinishedRun> {
+    const shared = this.#findShared(test);
+    shared.runs++;
+    const worker = await shared.worker;
+    try {
+      return await run(worker);
+    } finally {
+      if (--shared.runs === 0) {
+        this.#shared.delete(shared);
+        await worker.close();
       }
     }
+  }
 
+  async #runAlone(test: ResolvedTest, run: RunJob): Promise<FinishedRun> {
     // After anything but a simulation that has ended well, the worker exits by itself.
     const isSimulated = test.test.simulated === true;
     const idle = isSimulated ? this.#idle.pop() : undefined;
@@ -191,11 +125,9 @@ export class Runner {
   }
 
   async #start(test: ResolvedTest): Promise<TestWorker> {
-    const { label, output = "ignore", onNote } = this.#options;
-    const programs = await requireResources(test, (note) => {
-      if (!this.#notes.has(note)) onNote?.(note);
-      this.#notes.add(note);
-    });
+    const { label, output = "ignore" } = this.#options;
+    // The command has printed the notes.
+    const programs = await requireResources(test, () => undefined);
     const worker = new TestWorker({
       privateNetwork: (await isPrivate(test)) ? (programs?.env ?? {}) : null,
       output,
@@ -222,13 +154,6 @@ function canShareWorker({ test, database }: ResolvedTest): boolean {
   return database.canShareProcess === true && !test.simulated && !hasOwnCode(test) && !mountsDisks;
 }
 
-/**
- * Whether any number of clusters can run side by side. Without namespaces, two clusters of an unknown
- * store might find each other, or use the same files.
- */
-const isContained = async (resolved: ResolvedTest): Promise<boolean> =>
-  resolved.test.database.name === REFERENCE || isPrivate(resolved);
-
 /** Returns how many clusters may run at once, or null for as many as the machine has room for. */
 export async function limitJobs(
   resolved: ResolvedTest,
@@ -238,7 +163,8 @@ export async function limitJobs(
   if (test.database.isAttached === true || test.network === "hosts") return 1;
   // A simulation never waits, so it uses a whole core.
   if (test.simulated === true) return jobs ?? Math.ceil(countCores());
-  return jobs ?? ((await isContained(resolved)) ? null : 1);
+  // Without namespaces, two clusters of an unknown store might find each other, or use the same files.
+  return jobs ?? (test.database.name === REFERENCE || (await isPrivate(resolved)) ? null : 1);
 }
 
 /** Whether each cluster of the test has a network of its own. */

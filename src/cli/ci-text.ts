@@ -3,7 +3,7 @@
  * checked), the details of each test that did not pass, and notes on the whole suite.
  */
 
-import { join, relative, resolve } from "node:path";
+import { join, relative } from "node:path";
 import { addTo } from "../../checker/base/lists.js";
 import { wrap } from "../../checker/base/text.js";
 import {
@@ -12,92 +12,86 @@ import {
   listUnreached,
 } from "../../checker/run/situations.js";
 import type { TestResult } from "../batch/ci/policy.js";
-import { type Attempt, listLogged } from "../batch/ci/policy.js";
+import { listLogged } from "../batch/ci/policy.js";
 import { escapeInvisible } from "../diagnosis/format.js";
 import type { Outline } from "../diagnosis/outline.js";
 import { RUN_FILES } from "../directory/files.js";
 import { describeNextStep } from "./pages.js";
-import { formatScorecard, formatUntested } from "./summary.js";
+import { formatAnswers, formatField, formatScorecard, formatUntested } from "./summary.js";
 import { paint, type Style } from "./verdict-text.js";
 
 const MARKS = { pass: "valid", fail: "invalid", unknown: "unknown" } as const;
 const WORDS = { pass: "pass", fail: "FAIL", unknown: "UNKNOWN" } as const;
 
-const INDENT = " ".repeat(9);
-
-/** Formats the last attempt of a test. A plain pass gets only its headline and a few facts. */
+/**
+ * Formats the last attempt of a test. A failure gets its story, and a pass its answers with what they
+ * rest on. With `isVerbose`, either gets all its findings, trials and situations.
+ */
 export function formatTestResult(result: TestResult, style: Style, isVerbose = false): string {
   const { name, outcome, because, flaky, attempts } = result;
-  const { details, verdict, outline, dir, otherDirs } = attempts.at(-1)!;
+  const attempt = attempts.at(-1)!;
+  const { details, story, verdict, outline, shrunkDir } = attempt;
+  const field = (label: string, ...texts: readonly string[]) => formatField(label, texts, style);
   const mark = paint(style, MARKS[outcome], (flaky ? "FLAKY" : WORDS[outcome]).padEnd(8));
   const headline =
     outline === undefined
       ? name
       : `${name} (${outline.subject}): ${describeOutline(result, outline)}`;
 
-  // Beside a counterexample the situations would only distract.
-  const reached = verdict !== "invalid" && outline?.reached;
-  const situations =
-    reached && (isVerbose ? listSituationLines(reached) : describeReached(reached));
-  const scorecard = formatScorecard(
-    outline?.scorecard ?? [],
-    verdict,
-    style.columns - INDENT.length,
-  );
-  const replies = Object.values(outline?.replies ?? {});
-  const facts = [
-    scorecard,
-    outline?.outcomes || [],
-    situations || [],
-    replies,
-    listLogged(attempts),
-  ]
-    .flat()
-    .map((text) => INDENT + escapeInvisible(text));
-  const head = [`${mark} ${escapeInvisible(headline)}`, ...facts].join("\n");
+  const isViolation = outcome === "fail" && verdict === "invalid";
+  const reached = (verdict !== "invalid" && outline?.reached) || null;
+  const tested = [reached && describeReached(reached), outline?.outcomes]
+    .filter(Boolean)
+    .join("; ");
+  const scorecard = formatScorecard(outline?.scorecard ?? [], verdict, style.columns - 2);
+  const answers =
+    isViolation && !isVerbose && outline
+      ? formatStory(story, outline, style)
+      : [...indent(scorecard), ...field("tested", tested)];
+  const more = [...listSituationLines(reached).slice(1), ...(shrunkDir ? story : []), ...details];
 
   // A suite may accept an unknown verdict as a pass. The outline then has a reason, which is
   // printed because the database has not really passed.
   const isPlainPass = outcome === "pass" && !flaky && outline?.reason === "";
-  if (isPlainPass && !isVerbose) return head;
-
-  const wrapText = (text: string): readonly string[] =>
-    text
-      .split("\n")
-      .flatMap((line) => wrap(escapeInvisible(line), Math.max(40, style.columns - 10)));
-  const lastNotPassed = attempts.findLast((attempt) => attempt.outcome !== "pass");
-  const [advice, ...more] = describeNextStep((outline ?? attempts.at(-1)!).nextStep ?? null);
-
-  const lines = [...details];
-  if (verdict === "invalid" && otherDirs.length > 0) {
-    lines.push(
-      ...wrapText("Each finding has the counts of one run. The table has those of all runs."),
-    );
-  }
-  // The details of a violation already give the reason.
-  const isViolation = outcome === "fail" && verdict === "invalid";
-  if (!isViolation) lines.push(...wrapText(outline?.reason || because));
-  if (flaky) {
-    lines.push(
-      ...wrapText(
-        `It passed only at attempt ${attempts.length}. Before: ${lastNotPassed?.because}`,
-      ),
-    );
-  }
-  if (advice !== undefined) lines.push(...wrapText(`what now: ${advice}`), ...more);
-  if (dir !== null) {
-    lines.push(`report: ${relative(process.cwd(), resolve(join(dir, RUN_FILES.report)))}`);
-  }
-  if (lastNotPassed !== undefined) lines.push(`reproduce: ${lastNotPassed.command}`);
-  return [head, ...lines.map((line) => line && INDENT + line)].join("\n");
+  const lastNotPassed = attempts.findLast((one) => one.outcome !== "pass");
+  const before = `It passed only at attempt ${attempts.length}. Before: ${lastNotPassed?.because}`;
+  // `--like` repeats a simulation as it was.
+  const isRepeated = attempt.command.includes(" --like ") && !outline?.isSimulated;
+  const canShrink = isViolation && !shrunkDir && isRepeated;
+  const report = findReport(result);
+  return [
+    `${mark} ${escapeInvisible(headline)}`,
+    ...answers,
+    ...(isVerbose ? indent(more) : []),
+    ...field("actions", ...Object.values(outline?.replies ?? {})),
+    ...field("logs", ...listLogged(attempts)),
+    ...field(
+      "why",
+      ...(isViolation || (isPlainPass && !isVerbose) ? "" : outline?.reason || because).split("\n"),
+    ),
+    ...field("flaky", flaky ? before : ""),
+    ...field(
+      "what now",
+      ...(canShrink ? [NOT_SHRUNK] : describeNextStep((outline ?? attempt).nextStep ?? null)),
+    ),
+    ...(report === null ? [] : [`  report     ${relative(".", report)}`]),
+    ...(lastNotPassed ? [`  reproduce  ${lastNotPassed.command}`] : []),
+  ].join("\n");
 }
 
-/** Formats the shortest walk of a test, whose failure has been printed before. */
-export function formatShrunk({ story, dir }: NonNullable<Attempt["shrunk"]>): string {
-  const report = dir === null ? [] : [`report: ${relative(".", join(dir, RUN_FILES.report))}`];
-  return ["", "The shortest walk that showed the first finding again:", ...story, ...report]
-    .map((line) => line && INDENT + line)
-    .join("\n");
+export const NOT_SHRUNK = "This story is not shrunk. The line to reproduce it does that.";
+
+const indent = (lines: readonly string[]): readonly string[] =>
+  lines.map((line) => line && `  ${line}`);
+
+/** Formats the story of a failure, and then its answers in one line. */
+export const formatStory = (story: readonly string[], { scorecard }: Outline, style: Style) =>
+  indent(["", ...story, ...wrap(formatAnswers(scorecard), style.columns - 2)]);
+
+/** The page of a test that did not pass. For the others, that of the suite is enough. */
+function findReport({ outcome, attempts }: TestResult): string | null {
+  const { dir, shrunkDir = dir } = attempts.at(-1)!;
+  return outcome === "pass" || shrunkDir === null ? null : join(shrunkDir, RUN_FILES.report);
 }
 
 function describeOutline({ expected, outcome }: TestResult, { title, reason }: Outline): string {
@@ -109,7 +103,8 @@ function describeOutline({ expected, outcome }: TestResult, { title, reason }: O
 }
 
 /**
- * Says what the tests that passed do not cover, and names the page. Ends with an empty line.
+ * Says what the tests that passed do not cover, and names the page of the suite, unless its only
+ * test has named its own.
  */
 export function formatSuiteNotes(
   results: readonly TestResult[],
@@ -133,10 +128,10 @@ export function formatSuiteNotes(
   }));
   const scope =
     untested.length > 0 && outlines.length > 1 ? ["  In at least one of the tests:"] : [];
-  const lines = [
+  const hasOwnPage = results.length === 1 && findReport(results[0]!) !== null;
+  return [
     ...scope,
     ...formatUntested(untested, style, isVerbose),
-    ...(page === null ? [] : [`  page       ${relative(".", page)}`]),
+    ...(page === null || hasOwnPage ? [] : [`  page       ${relative(".", page)}`]),
   ];
-  return lines.length === 0 ? [] : [...lines, ""];
 }

@@ -38,6 +38,7 @@ export class ProgressLine
   #trial = "";
   #counts: Counts | null = null;
   #summary: string | null = null;
+  #showsWaits = false;
   #title = "";
   #rate: number | null = null;
   /** The time and the number of answered operations from which the current rate is measured. */
@@ -60,9 +61,13 @@ export class ProgressLine
     this.#show();
   }
 
-  /** Shows `text` instead of the phase and the counts of a single run. Null brings those back. */
-  summarize(text: string | null): void {
+  /**
+   * Shows `text` instead of the phase and the counts of a single run. Null brings those back. Among
+   * many clusters, the wait of one says little, so it is shown only if nothing `hasEnded` yet.
+   */
+  summarize(text: string | null, hasEnded = true): void {
     this.#summary = text;
+    this.#showsWaits = !hasEnded;
     this.#show();
   }
 
@@ -160,11 +165,9 @@ export class ProgressLine
     const wait = this.#describeWait();
     // Outside of a trial, the wait says all that the phase would.
     const phase = wait !== "" && this.#trial === "" ? "" : PHASES[this.#phase] + this.#trial;
-    const parts =
-      this.#summary === null
-        ? [this.#title, phase, wait || this.#describeLoad()]
-        : [this.#summary, wait];
-    showStatus(parts.filter((part) => part !== "").join(" · "));
+    const parts = [this.#title, phase, wait || this.#describeLoad()];
+    const summary = this.#summary && ((this.#showsWaits && wait) || this.#summary);
+    showStatus(summary ?? parts.filter((part) => part !== "").join(" · "));
   }
 
   #describeWait(): string {

@@ -15,15 +15,14 @@ export function describeSearch({ trials, clusters, leftMs, missing }: SearchProg
     : `${counts}; missing: ${missing.join(", ")}`;
 }
 
-/** Such as `confirming: 7 of 12 reruns without the violation, 5 running`. */
-export function describeReruns({ phase, tally, needed, running }: RerunProgress): string {
-  const done = formatCount(tally.all, "rerun");
-  const texts = {
-    shrinking: `looking for fewer steps: ${done} done`,
-    measuring: `measuring: the violation in ${tally.same} of ${done} (at least ${needed} reruns are needed)`,
-    confirming: `confirming: ${tally.passed} of ${needed} reruns without the violation`,
-  };
-  return `${texts[phase]}, ${running} running`;
+/** Such as `confirming: 7 of 12 reruns without "lost write"`. */
+export function describeReruns({ steps, tally, confirming }: RerunProgress): string {
+  if (steps !== undefined) {
+    return `shrinking: ${formatCount(steps, "step")} after ${formatCount(tally.all, "rerun")}`;
+  }
+  return confirming
+    ? `confirming: ${tally.counted} of ${confirming.needed} reruns without "${confirming.symptom}"`
+    : `measuring: a violation in ${tally.failed} of ${formatCount(tally.counted, "rerun")}`;
 }
 
 export const relativePath = (path: string): string => relative(process.cwd(), resolve(path)) || ".";

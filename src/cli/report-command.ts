@@ -128,8 +128,10 @@ function printRuns(dir: string, isJson: boolean): void {
 const formatRunJson = ({ id, dir, verdict }: RunSummary): string =>
   JSON.stringify({ id, dir, status: verdict?.status ?? null, because: verdict?.because ?? null });
 
-function formatRun({ id, verdict }: RunSummary, style: Style): string {
-  const because = verdict?.because ?? "no verdict yet: still running, or killed (see kvtest check)";
+function formatRun({ id, config, verdict }: RunSummary, style: Style): string {
+  const tested = config === null ? "" : `${config.database.name}, ${config.workload.name}: `;
+  const because =
+    tested + (verdict?.because ?? "no verdict yet: still running, or killed (see kvtest check)");
   const head =
     verdict === null ? "-       " : paint(style, verdict.status, verdict.status.padEnd(8));
   return `${head} ${id}  ${truncate(because, Math.max(20, style.columns - id.length - 12))}`;

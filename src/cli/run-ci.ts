@@ -2,8 +2,7 @@
 
 import { appendFileSync, mkdirSync } from "node:fs";
 import { basename, dirname, resolve } from "node:path";
-import { formatAnnotations, formatSummary } from "../batch/ci/github.js";
-import { formatJunit } from "../batch/ci/junit.js";
+import { formatAnnotations, formatJunit, formatSummary } from "../batch/ci/ci-servers.js";
 import { mergeParts } from "../batch/ci/merge-parts.js";
 import { describeFailure, judgeSuite, type TestResult } from "../batch/ci/policy.js";
 import type { EndedSuite } from "../batch/ci/run-suite.js";
@@ -15,7 +14,7 @@ import { quoteArgument } from "../core/quote-argument.js";
 import { writeOutput } from "../directory/create-run.js";
 import { describeRunError } from "../harness/worker.js";
 import { runSuite } from "../library/suite.js";
-import { formatShrunk, formatSuiteNotes, formatTestResult } from "./ci-text.js";
+import { formatSuiteNotes, formatTestResult } from "./ci-text.js";
 import { exitCodeOf } from "./exit.js";
 import { ProgressLine } from "./progress-line.js";
 import { describeReruns, describeSearch } from "./progress-text.js";
@@ -87,27 +86,23 @@ async function runAndReport(
     const outcome = await runSuite(selection, options, {
       // If kvtest is killed, the JUnit file must not still show an earlier pass.
       onChange: ({ results, remainingTrials }) => writeJunit(results, file, flags, remainingTrials),
-      onProgress: (progress) => progressLine.summarize(describeSearch(progress)),
-      observer: {
-        begin: (test, index, attempt) => {
-          progressLine.summarize(null);
-          if (!quiet) {
-            const retry = attempt > 1 ? `, attempt ${attempt}` : "";
-            process.stderr.write(
-              `\n${test.name} (test ${index + 1} of ${suite.tests.length}${retry})\n`,
-            );
-          }
-        },
-        shrinking: (progress) => progressLine.summarize(describeReruns(progress)),
-        shrunk: (shrunk) => {
-          if (flags.json !== true) process.stdout.write(`${formatShrunk(shrunk)}\n`);
-        },
-        end: (result) => {
-          ended.push(result);
-          if (flags.json !== true) {
-            process.stdout.write(`${formatTestResult(result, style, flags.verbose)}\n`);
-          }
-        },
+      onProgress: (progress) =>
+        progressLine.summarize(describeSearch(progress), progress.trials > 0),
+      onAttempt({ test, index }, attempt) {
+        progressLine.summarize(null);
+        if (quiet || (suite.tests.length === 1 && attempt === 1)) return;
+
+        const retry = attempt > 1 ? `, attempt ${attempt}` : "";
+        process.stderr.write(
+          `\n${test.name} (test ${index + 1} of ${suite.tests.length}${retry})\n`,
+        );
+      },
+      onShrinking: (progress) => progressLine.summarize(describeReruns(progress)),
+      onResult(result) {
+        ended.push(result);
+        if (flags.json !== true) {
+          process.stdout.write(`${formatTestResult(result, style, flags.verbose)}\n`);
+        }
       },
     });
 
@@ -135,9 +130,7 @@ export function reportMerged(paths: readonly string[], name: string, flags: CiFl
   for (const output of [flags.junit, flags.html]) requireNoInput(output);
 
   for (const result of flags.json === true ? [] : results) {
-    const { shrunk } = result.attempts.at(-1)!;
-    const text = formatTestResult(result, readTerminalStyle(), flags.verbose);
-    process.stdout.write(`${[text, ...(shrunk ? [formatShrunk(shrunk)] : [])].join("\n")}\n`);
+    process.stdout.write(`${formatTestResult(result, readTerminalStyle(), flags.verbose)}\n`);
   }
   const { file, seed } = header;
   const merged = { results, seed, interrupted: false };
@@ -151,6 +144,13 @@ function writeHtml(finished: FinishedSuite, { html }: CiFlags): void {
   if (html !== undefined) writeOutput(html, renderSuite(finished, dirname(html)));
 }
 
+const PLAIN = { colour: false, columns: 100 };
+
+const describeInFull = (result: TestResult): string =>
+  [formatTestResult(result, PLAIN, true), ...formatSuiteNotes([result], null, PLAIN, true)].join(
+    "\n",
+  );
+
 function writeJunit(
   results: readonly TestResult[],
   file: string,
@@ -159,7 +159,7 @@ function writeJunit(
 ): void {
   if (junit === undefined) return;
   mkdirSync(dirname(resolve(junit)), { recursive: true });
-  writeOutput(junit, formatJunit(basename(file), results, skipped));
+  writeOutput(junit, formatJunit(basename(file), results, describeInFull, skipped));
 }
 
 /** Writes the JUnit file, and the job summary of GitHub Actions, if they are asked for. */
@@ -172,7 +172,7 @@ function writeFiles(
   writeJunit(results, file, flags, skipped);
   const summaryFile = process.env["GITHUB_STEP_SUMMARY"];
   if (summaryFile !== undefined && summaryFile !== "") {
-    appendFileSync(summaryFile, formatSummary(basename(file), results));
+    appendFileSync(summaryFile, formatSummary(results.map((one) => formatTestResult(one, PLAIN))));
   }
 }
 
@@ -213,11 +213,8 @@ function report(
     if (countOutcome("unknown") > 0) parts.push(`${countOutcome("unknown")} unknown`);
     if (skipped > 0) parts.push(`${skipped} ${interrupted ? "not finished" : "skipped"}`);
     const total = `${interrupted ? "interrupted: " : ""}${parts.join(", ")} (seed ${seed})`;
-    process.stdout.write(
-      ["", ...formatSuiteNotes(results, page, readTerminalStyle(), flags.verbose), total, ""].join(
-        "\n",
-      ),
-    );
+    const notes = formatSuiteNotes(results, page, readTerminalStyle(), flags.verbose);
+    process.stdout.write([...(results.length > 1 ? [""] : []), ...notes, total, ""].join("\n"));
   }
 
   if (process.env["GITHUB_ACTIONS"] !== "true") return;

@@ -19,6 +19,7 @@ import { formatLikeCommand } from "../harness/run-test.js";
 import { type RunResult, runTest } from "../library/run.js";
 import type { GivenOptions } from "../option.js";
 import type { FinishedRun } from "../run/result.js";
+import { NOT_SHRUNK } from "./ci-text.js";
 import { exitCodeOf, UsageError } from "./exit.js";
 import { addProjectDatabase, allowOnly } from "./given-options.js";
 import { openReport } from "./open-report.js";
@@ -189,9 +190,7 @@ async function runOnce(flags: Flags, args: readonly string[]): Promise<number> {
       signal: shutdown.signal,
       observer: progressLine.observe(shutdown),
     });
-    process.stdout.write(
-      flags.json === true ? formatJson(result) : formatResult(result, flags.verbose === true),
-    );
+    process.stdout.write(flags.json === true ? formatJson(result) : formatResult(result, flags));
     if (flags.open === true) await openReport(result.page);
     return exitCodeOf(result.status);
   } catch (error) {
@@ -221,19 +220,24 @@ function describeTest(test: TestSpec): string {
   ].join(", ");
 }
 
-function formatResult(result: FinishedRun, isVerbose: boolean): string {
+function formatResult(result: FinishedRun, { verbose: isVerbose, failFast }: Flags): string {
   const { dir, config, verdict, interrupted } = result;
   const here = relative(process.cwd(), dir) || ".";
+  const command = chooseCommand(config, verdict.status);
   return [
     ...(interrupted && verdict.status === "invalid"
       ? ["The run was interrupted, but it had already found a violation.", ""]
       : []),
     formatSummary(result, readTerminalStyle(), isVerbose),
+    ...(failFast &&
+    !config.simulated &&
+    command.includes(" --like ") &&
+    verdict.status === "invalid"
+      ? [`  what now   ${NOT_SHRUNK}`]
+      : []),
     `  report     ${join(here, RUN_FILES.report)}`,
     ...(isVerbose ? [`  history    ${join(here, RUN_FILES.history)}`] : []),
-    ...(verdict.status === "valid" && !isVerbose
-      ? []
-      : [`  reproduce  ${chooseCommand(config, verdict.status)}`]),
+    ...(verdict.status === "valid" && !isVerbose ? [] : [`  reproduce  ${command}`]),
     "",
   ].join("\n");
 }

@@ -11,6 +11,7 @@ export interface Status {
 }
 
 const TICK_MS = 200;
+const COLUMNS_MAX = 80;
 /** In a log each update takes a line, so the status is printed only after a silence this long. */
 const SILENCE_MS = 5000;
 
@@ -35,9 +36,9 @@ function tick(): void {
 
   const line = `${(nowMs / 1000).toFixed(0).padStart(4)} s  ${status.text}`;
   if (status.columns !== null) {
-    output.draw(fitLine(line, status.columns - 1));
+    output.draw(fitLine(line, Math.min(status.columns - 1, COLUMNS_MAX)));
   } else if (nowMs - lastPrint.atMs >= SILENCE_MS) {
-    writeDirectly(`${line}\n`);
+    writeDirectly(`${fitLine(line, COLUMNS_MAX)}\n`);
     lastPrint.atMs = nowMs;
   }
 }

@@ -133,9 +133,7 @@ export function createPlan(
 
 function choosePlan(input: Parameters<typeof createPlan>[0], problems: string[]): Plan {
   const { nemesis, timeLimitMs } = input.test;
-  if (input.written !== null) {
-    return createWrittenPlan(input.written.flatMap((trial, i) => listTurns(trial, i, input)));
-  }
+  if (input.written !== null) return createWrittenPlan(listTurns(input.written, input));
   if (nemesis.search) return createSearchPlan(input, problems);
   if (nemesis.trials ?? nemesis.random) return createStandardPlan(input, problems);
   if (nemesis.faults.length === 0) return createWrittenPlan([wrapSchedule([], timeLimitMs)]);

@@ -19,7 +19,7 @@ import { createNumbering, wrapSchedule } from "../plan/written-plan.js";
 /** Whether the value of `--faults` is the schedule itself, such as "at 2s kill leader for 1s". */
 const isStatement = (faults: string): boolean => /^at\s/i.test(faults) || isWalk(faults);
 
-const isWalk = (text: string): boolean => /^\s*walk\s/.test(text);
+const isWalk = (text: string): boolean => /^\s*(slow )?walk\s/.test(text);
 
 /**
  * Reads the trials that the value of `--faults` asks for. That value is a schedule, a walk, or the

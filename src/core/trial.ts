@@ -100,6 +100,8 @@ const describeAction = (names: readonly string[]) =>
       // Replaces the load. A trial begins with `{}`, which is the load of the test.
       z.strictObject({ kind: z.literal("load"), load: describeLoad(names) }),
       z.strictObject({ kind: z.literal("sleep"), ms: milliseconds }),
+      // Waits until each request of `send` has been answered, or has timed out.
+      z.strictObject({ kind: z.literal("await-answers") }),
       ...waits,
     ],
     "a kind of action, such as inject, revert or sleep",
@@ -302,6 +304,7 @@ function estimateAction(action: Action): number {
     case "revert":
     case "send":
     case "load":
+    case "await-answers":
       return 0;
     case "repeat":
     case "read-back":
@@ -377,6 +380,10 @@ export interface TrialReport {
   readonly failover?: Failover;
   /** Of a walk that asks how many nodes may be down: what it has found in each outage. */
   readonly services?: readonly ServiceWithout[];
+  /** Of a trial that was written down: the situations that it went through, or that are ruled out. */
+  readonly situations?: readonly string[];
+  /** Set if a wait for writes or probes was in vain. */
+  readonly hasStalled?: true;
   /** Whether the trial ran to its end. */
   readonly isWhole: boolean;
   /** Whether the cluster takes no further trial, because it is broken or has done what it can. */

@@ -3,7 +3,7 @@
 import type * as z from "zod";
 import { formatCount } from "../../checker/base/text.js";
 import type { RunVerdict } from "../../checker/judge.js";
-import type { RunConfig } from "../core/test-spec.js";
+import type { RunConfig, TestSpec } from "../core/test-spec.js";
 import { formatList } from "./format.js";
 import type { subjectSchema } from "./result-schemas.js";
 
@@ -36,7 +36,7 @@ export const describeNemesis = (config: RunConfig): string => {
 export type Subject = Readonly<z.output<typeof subjectSchema>>;
 
 /** Says what was tested, and what was expected of it. */
-export function describeSubject(config: RunConfig, verdict: RunVerdict | null = null): Subject {
+export function describeSubject(config: TestSpec, verdict: RunVerdict | null = null): Subject {
   const { database, nodes, workload, expectedChecks, limits = [], checkers = [] } = config;
   const models = workload.check?.consistency ?? [];
   const named = expectedChecks.flatMap((checkName) =>

@@ -10,6 +10,7 @@ import { excerptLog } from "../../checker/run/logs.js";
 import { joinSentences, sentenceText } from "../../checker/sentence.js";
 import { capitalize, escapeInvisible, formatTransactionSteps, truncate } from "./format.js";
 import type { StoryEvent, StoryStep } from "./story.js";
+import type { NewLine } from "./trace.js";
 import { explainTable, listTableCells, type TrialTable } from "./trial-table.js";
 import type { IllustratedViolation, Picture, Violation } from "./violations.js";
 
@@ -149,10 +150,7 @@ export function explainFindings(
 }
 
 /** The whole story of a finding and the picture of its operations, as far as it has them. */
-export function drawFinding(
-  { picture, story }: IllustratedViolation,
-  columns: number,
-): readonly string[] {
+function drawFinding({ picture, story }: IllustratedViolation, columns: number): readonly string[] {
   const steps = formatStory(story?.steps ?? [], columns, Infinity);
   return separate(steps, drawPicture(picture, columns)).slice(0, -1);
 }
@@ -162,8 +160,9 @@ const TIMESTAMP = /^.{0,40}?\d\d:\d\d:\d\d[\w.,:+\]-]*\s+(?=\S)/;
 
 /** Each line begins with its file and number, so that the reader can look up what is cut off. */
 function formatNewLines(
-  { newLines = [] }: IllustratedViolation,
+  { newLines = [] }: Pick<IllustratedViolation, "newLines">,
   columns: number,
+  title = "New in the logs:",
 ): readonly string[] {
   const lines = newLines.flatMap(({ source, text, count }) => {
     const times = count === 1 ? "" : `  (${formatCount(count, "time")})`;
@@ -172,7 +171,18 @@ function formatNewLines(
     );
     return `  ${truncate(line, columns - 2 - times.length)}${times}`;
   });
-  return lines.length === 0 ? [] : ["New in the logs:", ...lines];
+  return lines.length === 0 ? [] : [title, ...lines];
+}
+
+/** Says how often reruns have failed, and what only those logged. An empty line ends it. */
+export function formatReruns(
+  { failed, counted }: { readonly failed: number; readonly counted: number },
+  newLines: readonly NewLine[],
+  columns: number,
+): readonly string[] {
+  const often = `A violation shows in ${failed} of ${formatCount(counted, "rerun")}.`;
+  const logged = formatNewLines({ newLines }, columns, `${often} Only those logged:`);
+  return separate(logged.length > 0 ? logged : [often]);
 }
 
 /**

@@ -33,6 +33,7 @@ export interface Diagnosed extends Diagnosis {
 export interface Outline {
   /** Such as `etcd 3.4.23, 3 nodes`; null if kvtest did not record the history. */
   readonly subject: string | null;
+  readonly isSimulated?: boolean;
   /** What held, what was violated, or that neither is known. */
   readonly title: string;
   /** Why the verdict is unknown; otherwise empty. */
@@ -52,7 +53,7 @@ export interface Outline {
 }
 
 /** The checks of unusual keys and values. */
-export const DATA_CHECKERS: readonly CheckerName[] = ["intact", "robust"];
+const DATA_CHECKERS: readonly CheckerName[] = ["intact", "robust"];
 
 /** Collects what the commands print about a verdict. */
 export function outlineVerdict({ verdict, violations, config }: Diagnosed): Outline {
@@ -75,6 +76,7 @@ export function outlineVerdict({ verdict, violations, config }: Diagnosed): Outl
 
   return {
     subject: config && formatSubject(describeSubject(config)),
+    isSimulated: config?.simulated,
     ...headline,
     nextStep: findNextStep(verdict),
     expected,

@@ -172,52 +172,6 @@ export function tabulateTrials(
   };
 }
 
-/**
- * Joins the tables of runs that have shared the trials of a test. Returns null if no run has a
- * table.
- */
-export function joinTables(ofRuns: readonly (TrialTable | null)[]): TrialTable | null {
-  const tables = ofRuns.filter((table) => table !== null);
-  const columns = [
-    ...new Map(
-      tables.flatMap((table) => table.columns).map((column) => [column.name, column]),
-    ).values(),
-  ];
-  const rows = tables.flatMap((table) =>
-    table.rows.map((row) => ({
-      ...row,
-      cells: columns.map(({ name }) => findCell(table, row.cells, name)),
-    })),
-  );
-
-  // Most clusters have walks, which get a single row.
-  const identify = ({ trial, available }: (typeof rows)[number]): string => `${trial} ${available}`;
-  const joined = [...new Set(rows.map(identify))].map((id) => {
-    const same = rows.filter((row) => identify(row) === id);
-    return {
-      ...same[0]!,
-      cells: columns.map((_, i) => joinCells(same.map(({ cells }) => cells[i]!))),
-    };
-  });
-  return tables.length === 0 ? null : { columns, rows: joined };
-}
-
-/** The cell of a row in a column that its own table may lack. */
-function findCell(table: TrialTable, cells: readonly Cell[], name: string): Cell {
-  const cell = cells[table.columns.findIndex((column) => column.name === name)];
-  if (cell !== undefined) return cell;
-
-  // In most tables, the column of stale reads stands for linearizability.
-  const isRefuted = name === "linearizable" && findCell(table, cells, STALE).status === "invalid";
-  return isRefuted ? toCell("invalid") : UNDECIDED;
-}
-
-function joinCells(cells: readonly Cell[]): Cell {
-  const worst = cells.find(({ status }) => status === worstValidity(cells))!;
-  const sum = sumBy(cells, ({ count = 0 }) => count);
-  return sum > 0 ? toCell(worst.status, sum) : worst;
-}
-
 /** Names the node that a trial hit, as in `n2` or `leader n2`. */
 function describeCast({ name, cast }: RecordedTrial): readonly string[] {
   if (cast === undefined) return [];

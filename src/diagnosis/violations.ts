@@ -105,6 +105,8 @@ export interface Violation extends Readonly<z.output<typeof violationSchema>> {
 export interface IllustratedViolation {
   readonly violation: Violation;
   readonly picture: Picture;
+  /** The kind of its symptom, such as "lost write", and then those of the symptoms that it explains. */
+  readonly kinds?: readonly string[];
   /** Set if the pattern is "split brain": the pattern by which that showed. */
   readonly symptom?: Pattern;
   /** Absent if the violation is about the whole run, or if nothing is known about faults. */
@@ -129,15 +131,14 @@ interface DiagnosisInput {
 
 /**
  * Diagnoses a history. Two defects with the same symptom are one finding, and the table shows the
- * trials of both. The result's `symptoms` list, for each violation, its own kind and then the kinds
- * that it explains.
+ * trials of both.
  */
 export function diagnose({
   history,
   verdict,
   config = null,
   messages = [],
-}: DiagnosisInput): Diagnosis & { readonly symptoms: readonly (readonly string[])[] } {
+}: DiagnosisInput): Diagnosis {
   const faults = collectFaults(history).filter((fault) => fault.isEffective !== false);
   const context = {
     history,
@@ -166,8 +167,10 @@ export function diagnose({
   }));
 
   return {
-    violations: defects.map((defect) => describeDefect(defect, context)),
-    symptoms: defects.map(({ symptom, effects }) => [symptom, ...effects].map(nameKind)),
+    violations: defects.map((defect) => ({
+      ...describeDefect(defect, context),
+      kinds: [defect.symptom, ...defect.effects].map(nameKind),
+    })),
     table: tabulateTrials(ofTrials, context),
   };
 }

@@ -20,14 +20,9 @@ import { hideInCommand } from "../core/secrets.js";
 import type { RunConfig } from "../core/test-spec.js";
 import { RUN_FILES } from "./files.js";
 
-/** The ID of a run: start time, settings and seed. IDs sort by time. */
-export function formatRunId(startedAt: Date, parts: readonly string[]): string {
-  const stamp = startedAt
-    .toISOString()
-    .replaceAll(/[-:]/g, "")
-    .replace(/\.\d+Z$/, "Z");
-  return [stamp, ...parts].join("-");
-}
+/** The ID of a run is its start time in UTC, such as `20270102-183417`. IDs sort by time. */
+export const formatRunId = (startedAt: Date): string =>
+  startedAt.toISOString().slice(0, 19).replaceAll(/[-:]/g, "").replace("T", "-");
 
 /** Creates `out/<id>`, and returns its name. Appends -2, -3, ... to an ID in use. */
 export function createDirectory(out: string, id: string): string {

@@ -13,13 +13,14 @@ export const RUN_FILES = {
   verdict: "verdict.json",
   report: "report.html",
   messages: "messages.jsonl",
-  rate: "rate.json",
+  failures: "failures.json",
   shrunk: "shrunk.json",
+  regression: "regression.yaml",
   traces: "traces.json",
   log: "kvtest.log",
 } as const;
 
-/** The folder of a suite has this one for the runs that share the trials of a test. */
+/** The folder of a suite has this one for the runs of its tests. */
 export const CLUSTERS_DIR = "clusters";
 
 export function isDirectory(path: string): boolean {

@@ -95,7 +95,7 @@ export function traceViolation(violation: Violation, source: TraceSource): Trace
 }
 
 /** A finding has room for this many new lines. */
-const NEW_LINES_MAX = 2;
+export const NEW_LINES_MAX = 2;
 
 /**
  * Finds what first appears during a story: lines of a form that no node has logged before. Failures
@@ -401,11 +401,13 @@ const KEY = new RegExp(String.raw`${OWN_PREFIX}(?:.*${OWN_PREFIX})?[^\s"']*`, "g
  * Lines have the same form if they differ only in keys, and in words with digits, such as times,
  * terms and addresses.
  */
-const findForm = ({ text }: LogLine): string =>
+export const findFormOfText = (text: string): string =>
   text
     .replaceAll(KEY, "0")
     .replaceAll(/[\wµ]+/g, (word) => (/\d/.test(word) ? "0" : word))
     .replaceAll(/0(?:\W+0)+/g, "0");
+
+const findForm = ({ text }: LogLine): string => findFormOfText(text);
 
 const groupByForm = memoize((logs: readonly LogLine[]): ReadonlyMap<string, LogLine[]> => {
   const byForm = new Map<string, LogLine[]>();

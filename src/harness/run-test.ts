@@ -96,8 +96,7 @@ async function runWithDirectory(
   if (place === "outside") {
     const worker = new TestWorker({ privateNetwork: programs?.env ?? {}, output: "inherit" });
     const job = { test: packTest(resolved), options: { ...rest, out, command, earlierCommands } };
-    // The cast is safe, because the child runs this same function and sends back its result.
-    const result = (await worker.run(job, { signal, observer, pickTrial })) as FinishedRun;
+    const result = await worker.run(job, { signal, observer, pickTrial });
     return { ...result, warnings };
   }
 

@@ -7,7 +7,7 @@ import { type BirpcReturn, createBirpc } from "birpc";
 import type { Subprocess } from "execa";
 import { errorMessage } from "../../checker/base/text.js";
 import { packageFile } from "../../nemesis/host/package-file.js";
-import { describeEnd, killChild, startDetached } from "../../nemesis/host/run-program.js";
+import { describeEnd, startDetached } from "../../nemesis/host/run-program.js";
 import { NodeStartError } from "../cluster/node.js";
 import { startInPrivateNetwork } from "../cluster/private-network.js";
 import { restoreTest } from "../config/resolve-test.js";
@@ -18,17 +18,15 @@ import type { ResolvedTest } from "../core/resolved-test.js";
 import { hideInSavedMessage, hideSecrets } from "../core/secrets.js";
 import type { PickTrial, TrialReport } from "../core/trial.js";
 import { isUsageError, requireValue, UsageError } from "../core/usage-error.js";
+import type { FinishedRun } from "../run/result.js";
 import type { RunControls } from "./run-controls.js";
 
 /** The options of a run that stay with the caller, because another process cannot receive them. */
-export type Controls = Pick<RunControls, "signal" | "observer" | "pickTrial">;
+type Controls = Pick<RunControls, "signal" | "observer" | "pickTrial">;
 
 export interface WorkerJob {
   readonly test: ReturnType<typeof packTest>;
-  /** The options of the run, or null if it is simulated in memory. */
-  readonly options: Omit<RunControls, keyof Controls> | null;
-  /** Whether the result is that of `evaluateTest`, and not of `runResolvedTest`. Default: no. */
-  readonly isEvaluated?: boolean;
+  readonly options: Omit<RunControls, keyof Controls>;
   /** Whether the worker has other jobs at the same time, and stays until it is closed. Default: no. */
   readonly sharesWorker?: boolean;
 }
@@ -50,7 +48,7 @@ export interface CallerFunctions {
 
 /** A failure is data, because an error loses its class on the way to another process. */
 export type JobOutcome =
-  | { readonly kind: "done"; readonly result: unknown }
+  | { readonly kind: "done"; readonly result: FinishedRun }
   | {
       readonly kind: "usage" | "start" | "defect";
       readonly message: string;
@@ -118,16 +116,14 @@ export class TestWorker {
   }
 
   /** @throws what the run throws, or an Error if the process ends without a result */
-  async run(job: WorkerJob, controls: Controls): Promise<unknown> {
+  async run(job: WorkerJob, controls: Controls): Promise<FinishedRun> {
     const { signal, observer, pickTrial } = controls;
     const id = ++this.#lastJob;
     const running: RunningJob = { ...controls, observer: completeObserver(observer) };
     this.#jobs.set(id, running);
     const answer = this.#rpc.run(id, job, pickTrial !== undefined);
 
-    // A run in memory has nothing to revert, and does not read its messages.
-    const abort = (): void =>
-      job.options === null ? killChild(this.child) : void this.#rpc.abort(id);
+    const abort = (): void => void this.#rpc.abort(id);
     if (signal?.aborted === true) abort();
     signal?.addEventListener("abort", abort);
 
@@ -150,7 +146,7 @@ export class TestWorker {
 }
 
 /** Returns the result of a job, or throws its error. */
-function readOutcome(outcome: JobOutcome): unknown {
+function readOutcome(outcome: JobOutcome): FinishedRun {
   if (outcome.kind === "done") return outcome.result;
 
   const { kind, message, problems = [], stack } = outcome;

@@ -38,7 +38,7 @@ export interface SuiteTestResult extends Scored {
   readonly because: string;
   /** Whether it passed after an earlier attempt had not. */
   readonly flaky: boolean;
-  /** Its defects with their pictures, the table of its trials, and failures in logs, as lines. */
+  /** The stories of its defects, and failures in logs, as lines. */
   readonly details: readonly string[];
   /** Its run directories, for `inspectRun`. The first has the worst verdict. */
   readonly dirs: readonly string[];
@@ -95,8 +95,7 @@ export async function runSuite(
     out,
     signal,
     failFast,
-    runObserver: observer,
-    warn: observer.warning,
+    observer,
   });
   const { status, results, seed, interrupted, page } = ended;
   return {

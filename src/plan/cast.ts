@@ -1,5 +1,5 @@
 /**
- * The building blocks of scripts and walks. Pure.
+ * The building blocks of named trials and walks. Pure.
  *
  * The cast of a cluster is its nodes in their roles, together with the times that suit it.
  */
@@ -7,6 +7,7 @@
 import { type Failover, ifKnown, mayFailOver } from "../../checker/run/run-record.js";
 import type { Fault } from "../../nemesis/fault.js";
 import { type Grudge, isolate } from "../../nemesis/schedule/grudge.js";
+import type { CutMode } from "../../nemesis/system.js";
 import {
   type ConfiguredDatabase,
   FAILOVER_MS,
@@ -148,7 +149,12 @@ export const listLinks = (froms: readonly string[], tos: readonly string[]) =>
   froms.flatMap((from) => tos.filter((to) => to !== from).map((to) => ({ from, to })));
 
 /** A partition. The grudge lists for each node the peers from which it hears nothing. */
-export const cut = (grudge: Grudge): Fault => ({ f: "partition", pattern: "by-hand", grudge });
+export const cut = (grudge: Grudge, mode?: CutMode): Fault => ({
+  f: "partition",
+  pattern: "by-hand",
+  grudge,
+  ...(mode && { mode }),
+});
 
 export const cutPower = (who: readonly string[]): Fault => ({
   f: "damage",
@@ -167,11 +173,8 @@ export const groupUpgrades = ({ tolerance }: PlanInput["database"], nodes: reado
 
 export const cutOff = (cast: Cast, node: string): Fault => cut(isolate(node, cast.nodes));
 
-export const cutOutgoing = (cast: Cast, node: string): Fault =>
-  cut(Object.fromEntries(listOthers(cast, node).map((other) => [other, [node]])));
-
-export const cutIncoming = (cast: Cast, node: string): Fault =>
-  cut({ [node]: listOthers(cast, node) });
+export const cutOneWay = (from: readonly string[], to: readonly string[], mode?: CutMode): Fault =>
+  cut(Object.fromEntries(to.map((receiver) => [receiver, from])), mode);
 
 export const slowLinks = ({ nodes }: Cast, to: readonly string[], latencyMs: number): Fault => ({
   f: "delay",

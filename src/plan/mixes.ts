@@ -37,21 +37,7 @@ interface Lists {
   readonly reads: readonly number[];
 }
 
-/** What the definition and the test allow. */
-interface Allowed {
-  /** The faults that steps may have, as `listEffects` names them. */
-  readonly faults: readonly string[];
-  /** Those of them that are an operator's: actions and upgrades. */
-  readonly operations: readonly string[];
-  readonly countsMessages: boolean;
-  readonly hasFailover: boolean;
-  /** Whether a node keeps its data when it restarts. */
-  readonly hasFiles: boolean;
-  readonly hasRegisters: boolean;
-  readonly hasEdgeCases: boolean;
-  /** Whether the definition says that a step of many writes leads to a snapshot. */
-  readonly hasEarlySnapshots: boolean;
-}
+type Allowed = ReturnType<typeof findAllowed>;
 
 export interface Mix {
   /**
@@ -266,7 +252,8 @@ export const MIXES = {
 
 export type MixName = keyof typeof MIXES;
 
-function findAllowed(input: PlanInput, cast = createCast(input, { leader: null })): Allowed {
+/** What the definition and the test allow. */
+function findAllowed(input: PlanInput, cast = createCast(input, { leader: null })) {
   const { nemesis, nodes, workload } = input.test;
   const { support, tolerance } = input.database;
   const { againstKillingAll, failover } = cast;
@@ -297,14 +284,18 @@ function findAllowed(input: PlanInput, cast = createCast(input, { leader: null }
 
   const hasRegisters = workload?.isBuiltIn === true && isRegister(workload);
   return {
+    /** The faults that steps may have, as `listEffects` names them. */
     faults: [...faults, ...operations.filter(has)],
+    /** Those of them that are an operator's: actions and upgrades. */
     operations: operations.filter(has),
     // To hold messages is to cut their links.
     countsMessages: faults.includes("partition") && support.faults.countsMessages === true,
     hasFailover: mayFailOver(failover),
+    /** Whether a node keeps its data when it restarts. */
     hasFiles,
     hasRegisters,
     hasEdgeCases: hasRegisters && support.hasEdgeCases === true,
+    /** Whether the definition says that a step of many writes leads to a snapshot. */
     hasEarlySnapshots: (tolerance.writesUntilSnapshot ?? Infinity) <= MANY_WRITES,
   };
 }
@@ -347,16 +338,8 @@ function restrict(lists: Lists, input: PlanInput, allowed: Allowed): Lists {
   };
 }
 
-/** A mix that a test allows, with what a pass needs from it. */
-export interface AllowedMix {
-  readonly name: MixName;
-  readonly share: number;
-  readonly situation?: SituationId;
-  readonly effects: readonly string[];
-}
-
-/** Lists the mixes that the definition and the test allow. */
-export function listMixes(input: PlanInput): readonly AllowedMix[] {
+/** Lists the mixes that the definition and the test allow, with what a pass needs from each. */
+export function listMixes(input: PlanInput) {
   const allowed = findAllowed(input);
   const canAim = (steps: readonly Partial<Lists>[]): boolean =>
     steps.every((own) => {

@@ -17,9 +17,8 @@ import {
   awaitWrites,
   type Cast,
   cut,
-  cutIncoming,
   cutOff,
-  cutOutgoing,
+  cutOneWay,
   cutPower,
   FAILOVER_LIMIT_MS,
   groupUpgrades,
@@ -181,11 +180,11 @@ export function measureFailover(
 type Row = readonly [kind: string, list: (cast: Cast) => readonly Trial[]];
 
 /** The first and the last subject, each with a trial that holds a fault. */
-const holdAtSamples = (cast: Cast, title: string, hinder: (cast: Cast, node: string) => Fault) =>
+const holdAtSamples = (cast: Cast, title: string, hinder: (node: string) => Fault) =>
   forEach(
     cast.subjects.filter((_, i) => i === 0 || i === cast.subjects.length - 1),
     title,
-    (node) => hold(hinder(cast, node), cast.holdMs),
+    (node) => hold(hinder(node), cast.holdMs),
   );
 
 /** The named trials. Within a kind, the most informative come first. */
@@ -207,8 +206,12 @@ export const NAMED_TRIALS: readonly Row[] = [
   [
     "partition",
     (cast) => {
-      const mute = holdAtSamples(cast, "NODE cannot send", cutOutgoing);
-      const deaf = holdAtSamples(cast, "NODE cannot receive", cutIncoming);
+      const mute = holdAtSamples(cast, "NODE cannot send", (node) =>
+        cutOneWay([node], listOthers(cast, node)),
+      );
+      const deaf = holdAtSamples(cast, "NODE cannot receive", (node) =>
+        cutOneWay(listOthers(cast, node), [node]),
+      );
       return mute.flatMap((trial, i) => [trial, deaf[i]!]);
     },
   ],
@@ -361,16 +364,16 @@ export const CLIENT_TRIALS: { readonly [kind: string]: Row[1] } = {
     const { nodes, leaders, holdMs } = cast;
     const [minority, majority] = splitOff(cast, nodes[0]!);
     const split = cut(completeGrudge([[HOLDER, ...minority], majority]));
-    const alone = { f: "partition", pattern: "by-hand", grudge: isolate(HOLDER, nodes) } as const;
+    const alone = isolate(HOLDER, nodes);
     return [
-      single("one client cut off", alone, holdMs),
+      single("one client cut off", cut(alone), holdMs),
       ...(nodes.length < 3 ? [] : [single("one client in a minority", split, holdMs)]),
       single("one client gets no replies", cut({ [ASKER]: nodes }), holdMs),
       ...forEach(nodes.length < 2 ? [] : leaders, "one client cut off from NODE", (node) =>
         hold(cut(isolate(HOLDER, [node])), holdMs),
       ),
       // With resets, the client library gets errors instead of silence.
-      single("one client refused", { ...alone, mode: "reset" }, holdMs),
+      single("one client refused", cut(alone, "reset"), holdMs),
     ];
   },
   pause: ({ holdMs }) => [single("one client paused", pause(HOLDER), holdMs)],

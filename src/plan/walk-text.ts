@@ -61,6 +61,8 @@ export interface Walk {
   readonly steps: readonly Step[];
   /** Set if the steps are repeated until each node has had the part of each other. */
   readonly isForEachNode?: boolean;
+  /** Set if each step lasts until the others have taken over, and its requests are answered or timed out. */
+  readonly isSlow?: boolean;
 }
 
 export interface Step extends Sides {
@@ -103,8 +105,8 @@ export interface Sides {
 
 const FOR_EACH_NODE = "again for each node";
 
-export const formatWalk = ({ holdMs, steps, isForEachNode }: Walk): readonly string[] => [
-  `walk with waits of ${holdMs}ms`,
+export const formatWalk = ({ holdMs, steps, isForEachNode, isSlow }: Walk): readonly string[] => [
+  `${isSlow ? "slow " : ""}walk with waits of ${holdMs}ms`,
   ...steps.map(formatStep),
   ...(isForEachNode ? [FOR_EACH_NODE] : []),
 ];
@@ -128,7 +130,7 @@ function formatStep(step: Step): string {
   return clauses.filter(Boolean).join(", ");
 }
 
-const HEADING = /^walk with waits of ([1-9]\d{0,6})ms$/;
+const HEADING = /^(?:slow )?walk with waits of ([1-9]\d{0,6})ms$/;
 
 const COUNT = "[1-9]\\d{0,2}";
 const STEP = new RegExp(
@@ -169,7 +171,10 @@ export function parseWalk(lines: readonly string[], nodes: readonly string[]): P
   if (problems.length > 0) return { ok: false, problems };
 
   const steps = parsed.filter((one) => typeof one !== "string");
-  return { ok: true, value: { holdMs, steps, isForEachNode } };
+  return {
+    ok: true,
+    value: { holdMs, steps, isForEachNode, ...(heading.startsWith("slow") && { isSlow: true }) },
+  };
 }
 
 /** Returns the step, or what is wrong with its line. */

@@ -13,14 +13,15 @@ import { mayFailOver, WALK } from "../../checker/run/run-record.js";
 import { LONG_MS } from "../../checker/run/situations.js";
 import { definitionOf, type Fault } from "../../nemesis/fault.js";
 import { drawFaults } from "../../nemesis/schedule/draw-faults.js";
-import { completeGrudge, type Grudge } from "../../nemesis/schedule/grudge.js";
-import type { CutMode } from "../../nemesis/system.js";
+import { completeGrudge } from "../../nemesis/schedule/grudge.js";
 import type { Action, Trial } from "../core/trial.js";
 import type { RequestKind } from "../workload/generator.js";
 import { RECENT_KEYS } from "../workload/single-requests.js";
 import {
   type Cast,
   createCast,
+  cut,
+  cutOneWay,
   cutPower,
   FAILOVER_LIMIT_MS,
   inject,
@@ -51,17 +52,8 @@ interface Way {
   readonly comesFirst?: true;
 }
 
-const cut = (grudge: Grudge, mode: CutMode = "hold"): Fault => ({
-  f: "partition",
-  pattern: "by-hand",
-  grudge,
-  mode,
-});
-
-const cutBetween = (...sides: readonly (readonly string[])[]): Fault => cut(completeGrudge(sides));
-
-const cutOneWay = (senders: readonly string[], receivers: readonly string[]): Fault =>
-  cut(Object.fromEntries(receivers.map((receiver) => [receiver, senders])));
+const cutBetween = (...sides: readonly (readonly string[])[]): Fault =>
+  cut(completeGrudge(sides), "hold");
 
 const delay = (links: ReturnType<typeof listLinks>, latencyMs = 0): Fault => ({
   f: "delay",
@@ -92,8 +84,11 @@ export const WAYS: Record<Step["way"], Way> = {
     needsWrite: true,
     faults: ({ away, present }) => [cutBetween(away, present), { f: "pause", who: away }],
   },
-  "cannot send": { faults: ({ away, present }) => [cutOneWay(away, present)] },
-  "cannot receive": { faults: ({ away, present }) => [cutOneWay(present, away)], isPartial: true },
+  "cannot send": { faults: ({ away, present }) => [cutOneWay(away, present, "hold")] },
+  "cannot receive": {
+    faults: ({ away, present }) => [cutOneWay(present, away, "hold")],
+    isPartial: true,
+  },
   // Two nodes compete for the others.
   "cut off from one": {
     faults: ({ away, present }) => [cutBetween(away, present.slice(0, 1))],
@@ -264,7 +259,7 @@ export function buildWalk(
   walk: Walk,
   cast = withHold(createCast(input, { leader: null }), walk.holdMs),
 ): Trial {
-  const actions = listActions(walk.steps, input, cast).map((action, turn) =>
+  const actions = listActions(walk, input, cast).map((action, turn) =>
     action.kind === "inject"
       ? { ...action, fault: applySettings(input, action.fault, turn) }
       : action,
@@ -272,40 +267,66 @@ export function buildWalk(
   return { name: WALK, isWalk: true, lines: formatWalk(walk), actions };
 }
 
-/** Returns null for a script, and for a walk of a run that did not record its steps. */
+/** Returns null for another trial, and for a walk of a run that did not record its steps. */
 export function readWalk({ lines }: Trial, { test }: PlanInput): Walk | null {
   const walk = lines && parseWalk(lines, test.nodes);
   return walk?.ok ? walk.value : null;
 }
 
+/** Changes each walk among these trials, and leaves the others as they are. */
+export const changeWalks = (
+  trials: readonly Trial[],
+  input: PlanInput,
+  change: (walk: Walk, trial: Trial) => Partial<Walk>,
+): readonly Trial[] =>
+  trials.map((trial, i) => {
+    const walk = readWalk(trial, input);
+    if (walk === null) return trial;
+
+    const changed = buildWalk(input, { ...walk, ...change(walk, trial) });
+    return createNumbering(`w${i + 1}f`)({ ...trial, ...changed });
+  });
+
 /**
- * Turns a walk that is for each node into as many walks, in which the nodes change places. The
+ * Turns each walk that is for each node into as many walks, in which the nodes change places. The
  * names of their faults begin with the turn, as in `2/w1f3`. Other trials stay as they are.
  */
-export function listTurns(trial: Trial, place: number, input: PlanInput): readonly Trial[] {
-  const { nodes } = input.test;
-  const walk = readWalk(trial, input);
-  if (!walk?.isForEachNode) return [trial];
+export const listTurns = (trials: readonly Trial[], input: PlanInput): readonly Trial[] =>
+  trials.flatMap((trial, place) => {
+    const { nodes } = input.test;
+    const walk = readWalk(trial, input);
+    if (!walk?.isForEachNode) return trial;
 
-  return nodes.map((_, turn) => {
-    const rename = (node: string) => nodes[(nodes.indexOf(node) + turn) % nodes.length]!;
-    const steps = walk.steps.map((step) => ({
-      ...step,
-      away: step.away.map(rename),
-      present: step.present.map(rename),
-      restarts: step.restarts.map(rename),
-      action: step.action && { ...step.action, node: rename(step.action.node) },
-    }));
-    const renamed = buildWalk(input, { holdMs: walk.holdMs, steps });
-    return createNumbering(`${turn + 1}/w${place + 1}f`)({ ...trial, ...renamed });
+    return nodes.map((_, turn) => {
+      const rename = (node: string) => nodes[(nodes.indexOf(node) + turn) % nodes.length]!;
+      const steps = walk.steps.map((step) => ({
+        ...step,
+        away: step.away.map(rename),
+        present: step.present.map(rename),
+        restarts: step.restarts.map(rename),
+        action: step.action && { ...step.action, node: rename(step.action.node) },
+      }));
+      const renamed = buildWalk(input, { ...walk, steps, isForEachNode: false });
+      return createNumbering(`${turn + 1}/w${place + 1}f`)({ ...trial, ...renamed });
+    });
   });
+
+/**
+ * A step ends after a time, so a slower election or a later answer would look like a fix. So the
+ * trials that are to confirm one are followed by a slow copy of each of their walks. A cluster can
+ * change its version only once, so such walks get no copy. Returns `trials` itself if none gets one.
+ */
+export function addSlowWalks(trials: readonly Trial[], input: PlanInput): readonly Trial[] {
+  const walks = trials.filter((one) => readWalk(one, input)?.steps.some(changesVersion) === false);
+  const slow = changeWalks(walks, input, () => ({ isSlow: true })).map(createNumbering("slow"));
+  return slow.length === 0 ? trials : [...trials, ...slow];
 }
 
 const AWAIT_RECOVERY: Action = { kind: "await-recovery" };
 const COMPETITION: Action = { kind: "load", load: { requests: "competing" } };
 
 /** Turns steps into the actions of a trial. */
-function listActions(steps: readonly Step[], input: PlanInput, cast: Cast): readonly Action[] {
+function listActions({ steps, isSlow }: Walk, input: PlanInput, cast: Cast): readonly Action[] {
   const { nodes } = input.test;
   const { undoable = [] } = input.database.support.faults;
   const { holdMs, failover, writesUntilSnapshot } = cast;
@@ -430,6 +451,10 @@ function listActions(steps: readonly Step[], input: PlanInput, cast: Cast): read
     }
 
     if (step.absentWrites > 0 && !writesFirst) actions.push(writeAtAbsent);
+    if (isSlow && !way.isPartial && !end.countsMessages && mayFailOver(failover)) {
+      // A node that restarts may need the absent ones, so only without one must every key be served.
+      actions.push({ kind: restart ? "await-takeover" : "await-recovery", limitMs: takeoverMs });
+    }
     actions.push(...end.actions(step, { holdMs, limitMs, takeoverMs, writesUntilSnapshot }));
     if (step.isBusy) actions.push(NO_LOAD);
 
@@ -452,6 +477,9 @@ function listActions(steps: readonly Step[], input: PlanInput, cast: Cast): read
         count: step.reads,
         limitMs: toMs(ANSWERS),
       });
+    }
+    if (isSlow && (!end.countsMessages || i === steps.length - 1)) {
+      actions.push({ kind: "await-answers" });
     }
 
     // The next takeover is measured from a whole cluster, unless these nodes stay away for it.

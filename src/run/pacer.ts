@@ -32,7 +32,7 @@ export interface PacerOptions {
   readonly kindOf: (op: Pick<Invocation, "f" | "value">) => OperationKind;
   /**
    * Whether operations that are not sent may be left out of the generator. Only then can reads
-   * overtake blocked writes. The generator of a user may be a script, in which every step matters.
+   * overtake blocked writes. The generator of a user may be a fixed sequence, in which every operation matters.
    */
   readonly maySkip: boolean;
   /** Gets the counts of the operations that could not be sent, about once per second. */

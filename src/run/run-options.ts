@@ -8,6 +8,8 @@ import type { SuiteTestReference } from "../core/test-spec.js";
 
 export interface RunOptions {
   readonly out: string;
+  /** The name of the folder of the run. Default: its start time. */
+  readonly id?: string;
   /**
    * The command line that repeats the run, including the seed. If it ends with `--like`, the run
    * directory is added.

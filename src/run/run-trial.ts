@@ -148,6 +148,8 @@ class ActionInterpreter {
   readonly #faults: TrialFaults;
   readonly #clients: ReturnType<typeof startClients>;
   readonly #untested: Remark[] = [];
+  /** The answers to the requests of `send`. */
+  readonly #answers: Promise<unknown>[] = [];
   #names: Names;
   #load: Load = {};
   /** The place of the action that is being performed. */
@@ -340,6 +342,8 @@ class ActionInterpreter {
         return this.#takeTime(this.#readBack(action));
       case "pass":
         return this.#takeTime(this.#pass(action));
+      case "await-answers":
+        return this.#takeTime(this.#awaitAnswers());
       case "await-requests":
         return this.#waitUnderLoad(this.#awaitRequests(action));
       case "await-writes":
@@ -435,7 +439,12 @@ class ActionInterpreter {
     const answers = Array.from({ length: count }, (_, i) =>
       this.#request(request, to[i % to.length]!),
     );
+    this.#answers.push(...answers);
     if (limitMs !== undefined) await this.#within(limitMs, Promise.all(answers));
+  }
+
+  async #awaitAnswers(): Promise<void> {
+    await this.#within(chooseRecoveryTimeout(this.#run), Promise.all(this.#answers));
   }
 
   /** Resolves with whether the clients of each node could write within a few seconds. */

@@ -20,7 +20,12 @@ import {
   readRunRecord,
 } from "../../checker/run/run-record.js";
 import { listSilentNodes } from "../../checker/run/services.js";
-import { countSituations, LONG_MS, listMissed } from "../../checker/run/situations.js";
+import {
+  countSituations,
+  LONG_MS,
+  listMissed,
+  listSituationsByTrial,
+} from "../../checker/run/situations.js";
 import { findStatedFailover } from "../core/database.js";
 import {
   hasUpgrades,
@@ -131,7 +136,8 @@ async function runEachTrial(run: Run): Promise<void> {
     noteFailover(run, trial, outcome);
     const { effective, hasRecovered } = outcome;
     const report = { effects: listEffects(effective), isWhole: hasRecovered };
-    run.observer.trialEnded({ ...report, isLast: !hasRecovered });
+    const hasStalled = outcome.hasStalled || undefined;
+    run.observer.trialEnded({ ...report, hasStalled, isLast: !hasRecovered });
 
     const { failover } = run.baseline;
     next = await trials.next({ ...outcome, failover, elapsedMs: time.nowMs() - startMs });
@@ -182,6 +188,8 @@ async function runPickedTrials(run: Run, pickTrial: PickTrial): Promise<void> {
     const failover = noteFailover(run, trial, outcome);
     const isRead = outcome.hasRecovered && (await readBack(run, trial));
     picked = await pickTrial({
+      situations: run.plan.kind === "written" ? listSettled(run) : undefined,
+      hasStalled: outcome.hasStalled || undefined,
       effects: listEffects(outcome.effective),
       aim: countAim(run, trial, outcome),
       failover,
@@ -197,6 +205,15 @@ async function runPickedTrials(run: Run, pickTrial: PickTrial): Promise<void> {
     });
   }
   history.record("left-out", { untested, faults: [] });
+}
+
+/** The situations that the latest trial went through, and those that the definition rules out. */
+function listSettled(run: Run): readonly string[] {
+  const soFar = run.readHistory?.();
+  if (!soFar) return [];
+
+  const ruledOut = countSituations(soFar)?.situations.filter(({ isRuledOut }) => isRuledOut) ?? [];
+  return [...listSituationsByTrial(soFar).at(-1)!, ...ruledOut.map(({ id }) => id)];
 }
 
 /** Says what the probes of the outages have found, unless something else may have blocked a key. */

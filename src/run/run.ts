@@ -21,7 +21,7 @@ import type { Log } from "../core/log.js";
 import type { RecordedMessage } from "../core/message.js";
 import { type RunObserver, SILENT_OBSERVER } from "../core/observer.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
-import type { RunConfig, TestSpec } from "../core/test-spec.js";
+import type { RunConfig } from "../core/test-spec.js";
 import type { Trial } from "../core/trial.js";
 import { UsageError } from "../core/usage-error.js";
 import { readVersionOfKvtest } from "../core/version.js";
@@ -69,7 +69,7 @@ export async function run(
     like: options.like,
     suite: options.suite,
   } as const;
-  const { dir, config } = createRun(options.out, header, formatRunId(startedAt, idParts(test)));
+  const { dir, config } = createRun(options.out, header, options.id ?? formatRunId(startedAt));
   if (logging === null) return runInDirectory({ dir, config, keyPrefix }, runnable, options);
 
   const { log, logCommand, close } = logging.openRunLog(dir);
@@ -348,23 +348,6 @@ const NO_MESSAGES = { messages: () => Promise.resolve([]) };
 const PROGRESS_MS = 100;
 /** Among many runs, nobody follows the progress of each. */
 const ADDITIONAL_PROGRESS_MS = 1000;
-
-/** The name of a run lists at most this many kinds of faults, and otherwise counts them. */
-const NAMED_FAULTS_MAX = 5;
-const DATABASE_NAME_LENGTH_MAX = 40;
-
-/** The parts of the name of a run: its workload, database, faults and seed. */
-function idParts({ workload, database, nemesis: { faults }, seed }: TestSpec): readonly string[] {
-  const kinds =
-    faults.length > NAMED_FAULTS_MAX ? `${faults.length}-faults` : faults.join("+") || "no-faults";
-  // The settings of other people's databases may be secret.
-  const mode = database.isBuiltIn ? (database.settings["mode"] ?? "") : "";
-  const store = `${database.name} ${mode}`
-    .trim()
-    .replaceAll(/[^\w.]+/g, "-")
-    .slice(0, DATABASE_NAME_LENGTH_MAX);
-  return [workload.name, store, kinds, `s${seed}`];
-}
 
 /**
  * Like `run`, for a simulated test, without files and without a report.

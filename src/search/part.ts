@@ -8,25 +8,21 @@ export interface Part {
 
 export const PARTS_MAX = 100_000;
 
-/** A service that starts the same command as several parallel jobs. */
-interface JobRunner {
-  readonly name: string;
-  /** The environment variable with the index of this job. */
-  readonly index: string;
-  /** The variable with the number of jobs. Null if there is none, so KVTEST_SHARDS must be set. */
-  readonly count: string | null;
-}
-
-/** Some services count from 0 and others from 1. The index modulo the count is right for both. */
-const JOB_RUNNERS: readonly JobRunner[] = [
-  { name: "Slurm", index: "SLURM_ARRAY_TASK_ID", count: "SLURM_ARRAY_TASK_COUNT" },
-  { name: "GitLab", index: "CI_NODE_INDEX", count: "CI_NODE_TOTAL" },
-  { name: "Buildkite", index: "BUILDKITE_PARALLEL_JOB", count: "BUILDKITE_PARALLEL_JOB_COUNT" },
-  { name: "CircleCI", index: "CIRCLE_NODE_INDEX", count: "CIRCLE_NODE_TOTAL" },
-  { name: "Kubernetes", index: "JOB_COMPLETION_INDEX", count: null },
-];
-
 const COUNT_VARIABLE = "KVTEST_SHARDS";
+
+/**
+ * The services that start the same command as several parallel jobs, with the environment variables
+ * for the index of this job and for the number of jobs. Some count from 0 and others from 1. The
+ * index modulo the count is right for both.
+ */
+const JOB_RUNNERS = [
+  ["Slurm", "SLURM_ARRAY_TASK_ID", "SLURM_ARRAY_TASK_COUNT"],
+  ["GitLab", "CI_NODE_INDEX", "CI_NODE_TOTAL"],
+  ["Buildkite", "BUILDKITE_PARALLEL_JOB", "BUILDKITE_PARALLEL_JOB_COUNT"],
+  ["CircleCI", "CIRCLE_NODE_INDEX", "CIRCLE_NODE_TOTAL"],
+  ["Kubernetes", "JOB_COMPLETION_INDEX", COUNT_VARIABLE],
+] as const;
+
 /** The only part of a search that is not divided. */
 export const WHOLE: Part = { index: 0, count: 1 };
 
@@ -48,13 +44,12 @@ export function readPart(
     return null;
   }
 
-  const runner = JOB_RUNNERS.find(({ index }) => isSet(env[index]));
+  const runner = JOB_RUNNERS.find(([, index]) => env[index]);
   if (runner === undefined) return null;
 
-  const { name, index: indexName, count: countName } = runner;
-  const countFrom = isSet(env[COUNT_VARIABLE]) || countName === null ? COUNT_VARIABLE : countName;
-  const readNumber = (variable: string): number =>
-    isSet(env[variable]) ? Number(env[variable]) : Number.NaN;
+  const [name, indexName, countName] = runner;
+  const countFrom = env[COUNT_VARIABLE] ? COUNT_VARIABLE : countName;
+  const readNumber = (variable: string): number => Number(env[variable] || Number.NaN);
   const index = readNumber(indexName);
   const count = readNumber(countFrom);
 
@@ -63,14 +58,13 @@ export function readPart(
     return { index: index % count, count };
   }
 
-  const countText = isSet(env[countFrom]) ? `"${env[countFrom]}"` : "not set";
+  const countText = env[countFrom] ? `"${env[countFrom]}"` : "not set";
   problems.push(
     `${name} sets ${indexName}=${env[indexName]}, but ${countFrom} is ${countText} (set ${COUNT_VARIABLE} to the number of parts, or pass --shard k/n)`,
   );
   return null;
 }
 
-const isSet = (text: string | undefined): boolean => text !== undefined && text !== "";
 const isCount = (value: number, min: number): boolean =>
   Number.isInteger(value) && value >= min && value <= PARTS_MAX;
 
@@ -79,7 +73,7 @@ const isCount = (value: number, min: number): boolean =>
  * purpose. The user must ask for the part to be read from the environment.
  */
 export const readWantedPart = (flag: string | undefined, problems: string[]): Part | null =>
-  readPart(flag, isSet(process.env[COUNT_VARIABLE]) ? process.env : {}, problems);
+  readPart(flag, process.env[COUNT_VARIABLE] ? process.env : {}, problems);
 
 /** Each part searches with seeds of its own. This distance exceeds those that one part uses. */
 const SEEDS_PER_PART = 1_000_003;

@@ -8,7 +8,6 @@ import type { Outcomes } from "../../checker/run/tested.js";
 import type { Validity } from "../../checker/verdict.js";
 import type { TrialReport } from "../core/trial.js";
 import type { Outline } from "../diagnosis/outline.js";
-import type { TrialTable } from "../diagnosis/trial-table.js";
 import type { TrialRequest } from "../plan/shares.js";
 
 export const RESULTS_FILE = "results.jsonl";
@@ -55,12 +54,14 @@ export interface ClusterRecord {
 interface Finding {
   /** Findings of the same name are taken for one defect. */
   readonly name: string;
+  /** As in `IllustratedViolation`. Reruns are compared by them. */
+  readonly kinds: readonly string[];
   /** The checker that found it. */
   readonly checker: string;
   readonly title: string;
-  /** Its story or its picture. */
+  /** Its story, with the lines that were new in the logs, and without them. */
   readonly lines: readonly string[];
-  readonly hasStory: boolean;
+  readonly bare: readonly string[];
 }
 
 /** One run, as plain data. */
@@ -74,7 +75,6 @@ export interface RunSummary {
   readonly proven: Validity;
   readonly outline: Outline;
   readonly findings: readonly Finding[];
-  readonly table: TrialTable | null;
   readonly outcomes?: Outcomes;
   /** The failure that a node has logged, if one has. */
   readonly logged: string | null;

@@ -60,16 +60,14 @@ export interface SearchOptions extends Pick<PoolOptions<Job>, "jobs" | "out" | "
   ) => Promise<FinishedRun>;
   readonly observer: Partial<RunObserver>;
   readonly onRecord: (record: SearchRecord) => void;
-  readonly onProgress: (progress: SearchProgress) => void;
+  readonly onProgress?: (progress: SearchProgress) => void;
 }
 
 /**
  * Runs a search until its time is over and nothing that a pass lacks can be tried any more. Resolves
  * with its records, for `judgeSearch`, and with the first error that says what the user has got wrong.
  */
-export async function runSearch(
-  options: SearchOptions,
-): Promise<{ readonly records: readonly SearchRecord[]; readonly mistake: UsageError | null }> {
+export async function runSearch(options: SearchOptions) {
   const search = new Search(options);
   const ticks = setInterval(() => search.tick(), TICK_MS);
   await runPool({
@@ -125,7 +123,6 @@ class Search {
   mistake: UsageError | null = null;
   readonly #options: SearchOptions;
   readonly #beganMs: number;
-  readonly #isCampaign: boolean;
   readonly #clusters = new Set<Cluster>();
   #started: number;
   /** How long the latest cluster took until its first trial. */
@@ -143,11 +140,10 @@ class Search {
     this.#beganMs = performance.now() - (clusters.at(-1)?.endedMs ?? 0);
     this.#started = options.earlier.reduce((count, one) => Math.max(count, one.cluster + 1), 0);
     this.#hasViolation = clusters.some(({ status }) => status === "invalid");
-    this.#isCampaign = options.isCampaign === true;
   }
 
   get #leftMs(): number {
-    const share = this.#isCampaign && this.#hasViolation ? 1 - SHRINKING_SHARE : 1;
+    const share = this.#options.isCampaign && this.#hasViolation ? 1 - SHRINKING_SHARE : 1;
     return Math.max(0, Math.floor(this.#beganMs + share * this.#options.forMs - performance.now()));
   }
 
@@ -175,7 +171,7 @@ class Search {
       leftMs: this.#leftMs - (cluster === null ? 2 * this.#startMs : 0),
       subject: cluster?.share.subject ?? null,
       isFirst: cluster?.jobBeganMs === null,
-      goesOn: this.#isCampaign,
+      goesOn: this.#options.isCampaign,
     });
   }
 
@@ -183,7 +179,7 @@ class Search {
   tick(): void {
     const { shares, onProgress } = this.#options;
     const hasFailed = listClusterRecords(this.records).some(({ status }) => status === "invalid");
-    const isDecided = this.#isCampaign && hasFailed && this.#leftMs === 0;
+    const isDecided = this.#options.isCampaign && hasFailed && this.#leftMs === 0;
     for (const cluster of this.#clusters) {
       const isUnwanted = cluster.jobBeganMs === null && this.choose(cluster) === null;
       if (isUnwanted || isDecided) cluster.stop.abort();
@@ -204,7 +200,7 @@ class Search {
     const lacks = listLacks(shares, this.records).filter(
       (lack) => excuse(lack) === null || jobs.includes(lack.share),
     );
-    onProgress({
+    onProgress?.({
       trials: listTrialRecords(this.records).length,
       clusters: this.#clusters.size,
       leftMs: this.#leftMs,
@@ -244,7 +240,13 @@ class Search {
       eventLoopLag: slot.reportLag,
       violation: (text) => this.#announce(cluster, text),
     };
-    const controls = { signal, failFast, observer, isAdditional: this.#reporter !== cluster };
+    const controls = {
+      id: String(cluster.number + 1),
+      signal,
+      failFast,
+      observer,
+      isAdditional: this.#reporter !== cluster,
+    };
 
     const { share } = cluster;
     let running: Promise<FinishedRun>;
@@ -361,10 +363,13 @@ class Search {
       wasInterrupted: isInterrupted && status === "unknown",
     } as const;
     if ("error" in outcome) {
-      const isMistake = outcome.error instanceof UsageError;
-      if (outcome.error instanceof UsageError) this.mistake ??= outcome.error;
-      const because = describeRunError(outcome.error);
-      this.#record({ ...record, because, isMistake });
+      const { error } = outcome;
+      if (error instanceof UsageError) this.mistake ??= error;
+      this.#record({
+        ...record,
+        because: describeRunError(error),
+        isMistake: error instanceof UsageError,
+      });
       return;
     }
 

@@ -1,6 +1,6 @@
 /** What a search keeps of each run, and how it tells several runs as one. Pure. */
 
-import { sumBy, uniqBy } from "es-toolkit";
+import { sortBy, sumBy, uniqBy } from "es-toolkit";
 import { addTo } from "../../checker/base/lists.js";
 import { formatCount, formatNumber } from "../../checker/base/text.js";
 import { findDetails } from "../../checker/checks.js";
@@ -8,19 +8,18 @@ import { sumReached } from "../../checker/run/situations.js";
 import { describeOutcomes, type Outcomes } from "../../checker/run/tested.js";
 import { judgeWithoutLimits } from "../check/limits.js";
 import { chooseCommand } from "../core/test-spec.js";
-import { formatFindings, formatTrialTable } from "../diagnosis/diagnosis-text.js";
+import { formatFindings } from "../diagnosis/diagnosis-text.js";
 import { capitalize, escapeInvisible } from "../diagnosis/format.js";
 import { describeLogged, outlineVerdict } from "../diagnosis/outline.js";
 import { joinScorecards, type Scorecard } from "../diagnosis/scorecard.js";
-import { joinTables, type TrialTable } from "../diagnosis/trial-table.js";
 import type { FinishedRun } from "../run/result.js";
 import type { ClusterRecord, RunSummary } from "./records.js";
 
 /** The width of the lines of a finding. */
-const FINDING_COLUMNS = 87;
+export const FINDING_COLUMNS = 95;
 
 export function summarizeRun(run: FinishedRun): RunSummary {
-  const { dir, config, verdict, violations, table } = run;
+  const { dir, config, verdict, violations } = run;
   const proven = judgeWithoutLimits(verdict);
   return {
     dir,
@@ -30,82 +29,47 @@ export function summarizeRun(run: FinishedRun): RunSummary {
     outline: outlineVerdict(run),
     findings: violations.map((one) => ({
       name: one.symptom ?? one.violation.pattern,
+      kinds: one.kinds ?? [],
       checker: one.violation.checker,
       title: one.violation.title,
       lines: formatFindings([one], FINDING_COLUMNS),
-      hasStory: one.story?.isWalk === true,
+      bare: formatFindings([{ ...one, newLines: [] }], FINDING_COLUMNS),
     })),
-    table,
     outcomes: findDetails(verdict.verdicts, "tested")?.outcomes,
     logged: describeLogged(verdict),
     hasStalled: findDetails(verdict.verdicts, "completed")?.recovered === false,
   };
 }
 
-/**
- * Tells several runs as one. `deciding` are those on which the verdict rests, and there is at least
- * one. A defect that several of them have found is described once.
- */
-export function joinRuns(all: readonly RunSummary[], deciding: readonly RunSummary[]) {
-  // A violation in a walk comes first, because it has a story and can be shrunk.
-  const rank = ({ dir, findings }: RunSummary): number =>
-    2 * Number(dir !== null) + Number(findings[0]?.hasStory === true);
-  const sorted = deciding.toSorted((a, b) => rank(b) - rank(a));
-  const { dir, command, proven, outline } = sorted[0]!;
+/** What `joinClusters` needs of the record of a cluster. */
+type Joined = Pick<ClusterRecord, "status" | "because" | "whole" | "summary">;
 
+const listSummaries = (clusters: readonly Joined[]): readonly RunSummary[] =>
+  clusters.flatMap(({ summary }) => summary ?? []);
+
+/**
+ * Describes the clusters of a test as one run. `deciding` are those on which the verdict rests, and one
+ * of them must have a summary. A defect that several have found is described once. Drawn tests promise
+ * different things, so those that have passed add only to the counts.
+ */
+export function joinClusters(all: readonly Joined[], deciding: readonly Joined[]) {
+  const detailed = deciding.filter(({ whole, status }) => !whole || status !== "valid");
+  const described = detailed.length > 0 ? detailed : deciding.slice(0, 1);
+  const counted = all.filter((one) => one.status !== "unknown" || deciding.includes(one));
+  const scored = listSummaries(counted.filter((one) => !one.whole || described.includes(one)));
+
+  // The shortest story comes first, if its folder was kept.
+  const sorted = sortBy(listSummaries(described), [
+    ({ dir }) => Number(dir === null),
+    ({ findings }) => findings[0]?.lines.length,
+  ]);
+  const { dir, command, proven, outline } = sorted[0]!;
   const findings = uniqBy(
     sorted.flatMap((run) => run.findings.map((one) => ({ ...one, run }))),
     ({ name }) => name,
   );
-  const table = joinTables(all.map((run) => run.table));
   const expected = [...new Set(sorted.flatMap((run) => run.outline.expected))];
   const title = findings.map((one) => one.title).join("; ") || expected.join(", ");
-  return {
-    dir,
-    command,
-    verdict: proven,
-    hasStory: findings[0]?.hasStory === true,
-    otherDirs: all.flatMap((run) => (run.dir === dir ? [] : (run.dir ?? []))),
-    details: [
-      ...findings.flatMap((one, i) => [
-        `${i + 1}. ${escapeInvisible(capitalize(one.title))}`,
-        ...one.lines.map((line) => line && `   ${line}`),
-        ...(one.run.command === command ? [] : [`   reproduce this one: ${one.run.command}`, ""]),
-      ]),
-      ...formatTrialTable(findings.length > 0 ? keepFailedTrials(table) : table),
-    ],
-    logged: [...new Set(all.flatMap(({ logged }) => logged ?? []))],
-    outline: {
-      ...outline,
-      title: outline.reason === "" ? title : outline.title,
-      expected,
-      reached: sumReached(all.map((run) => run.outline.reached)),
-      scorecard: joinWorkloads(all),
-      untested: sorted.flatMap((run) => run.outline.untested),
-      replies: Object.fromEntries(
-        sorted.flatMap((run) => Object.entries(run.outline.replies ?? {})),
-      ),
-      outcomes: sumOutcomes(all),
-    },
-  };
-}
-
-/**
- * Describes the clusters of a search as one run. One of `deciding` must have a summary. Drawn tests promise
- * different things, so those that have passed add only to the counts.
- */
-export function joinClusters(all: readonly ClusterRecord[], deciding: readonly ClusterRecord[]) {
-  const listSummaries = (clusters: readonly ClusterRecord[]): readonly RunSummary[] =>
-    clusters.flatMap(({ summary }) => summary ?? []);
-  const needsDetails = ({ whole, status }: ClusterRecord): boolean => !whole || status !== "valid";
-  const described = deciding.some(needsDetails)
-    ? deciding.filter(needsDetails)
-    : deciding.slice(0, 1);
-  const counted = all.filter((one) => one.status !== "unknown" || deciding.includes(one));
-  const joined = joinRuns(
-    listSummaries(counted.filter((one) => !one.whole || described.includes(one))),
-    listSummaries(described),
-  );
 
   const drawn = all.filter(({ whole }) => whole !== undefined);
   const workloads = new Set(listSummaries(drawn).map(({ workload }) => workload));
@@ -115,15 +79,31 @@ export function joinClusters(all: readonly ClusterRecord[], deciding: readonly C
     what: [`${formatNumber(undecided.length)} of the drawn tests`],
     why: `no verdict, as in ${summary?.command ?? "one that did not start"}: ${because}`,
   }));
+
   return {
-    ...joined,
+    dir,
+    command,
+    verdict: proven,
+    story: findings[0]?.lines ?? [],
+    otherDirs: scored.flatMap((run) => (run.dir === dir ? [] : (run.dir ?? []))),
+    details: findings.flatMap((one, i) => [
+      `${i + 1}. ${escapeInvisible(capitalize(one.title))}`,
+      ...one.lines.map((line) => line && `   ${line}`),
+      ...(one.run.command === command ? [] : [`   reproduce this one: ${one.run.command}`, ""]),
+    ]),
     // What the nodes have logged counts even if the trials of their cluster do not.
     logged: [...new Set(all.flatMap(({ summary }) => summary?.logged ?? []))],
     outline: {
-      ...joined.outline,
+      ...outline,
+      title: outline.reason === "" ? title : outline.title,
+      expected,
+      reached: sumReached(listSummaries(counted).map((run) => run.outline.reached)),
+      scorecard: joinWorkloads(scored),
+      untested: [...untested, ...sorted.flatMap((run) => run.outline.untested)],
+      replies: Object.fromEntries(
+        sorted.flatMap((run) => Object.entries(run.outline.replies ?? {})),
+      ),
       outcomes: (drawn.length > 0 ? ofDrawn : "") + sumOutcomes(listSummaries(counted)),
-      reached: sumReached(listSummaries(counted).map(({ outline }) => outline.reached)),
-      untested: [...untested, ...joined.outline.untested],
     },
   };
 }
@@ -158,14 +138,4 @@ function sumOutcomes(runs: readonly RunSummary[]): string {
     fail: sum("fail"),
     info: sum("info"),
   });
-}
-
-/** Returns null if no trial is to blame, as when a limit of the whole run was missed. */
-function keepFailedTrials(table: TrialTable | null): TrialTable | null {
-  if (table === null) return null;
-
-  const rows = table.rows.filter(({ cells }) =>
-    cells.some(({ status }, i) => status === "invalid" && table.columns[i]!.isRequired),
-  );
-  return rows.length === 0 ? null : { ...table, rows };
 }

@@ -2,13 +2,13 @@ import { omit } from "es-toolkit";
 import { expect, test } from "vitest";
 import { findDetails } from "../../checker/checks.js";
 import { drawTest } from "../../src/batch/campaign/draw-test.js";
-import { summarizeOutcome } from "../../src/batch/shrink/run-outcome.js";
 import { type Setting, toOptions } from "../../src/batch/sweep/settings.js";
 import { loadDatabase, requireDatabase } from "../../src/config/load.js";
 import { withOptions } from "../../src/config/options.js";
 import { requireResolved } from "../../src/config/resolve-test.js";
 import type { ResolvedTest, TestSource } from "../../src/core/resolved-test.js";
 import type { DatabaseDefinition } from "../../src/database/definition.js";
+import { findReached } from "../../src/diagnosis/outline.js";
 import { runResolvedTest } from "../../src/harness/run-test.js";
 import { listKnownFaults } from "../config/plan-test.js";
 import { longTest } from "../support/long-tests.js";
@@ -204,7 +204,7 @@ test("a run counts its restarts", async () => {
     faults,
   };
   const judged = await runResolvedTest(resolveWith(REFERENCE_SOURCE, flags), { out: null });
-  expect(summarizeOutcome(judged).reached).toMatchObject({ totals: { restarts: 2 } });
+  expect(findReached([judged.verdict])).toMatchObject({ totals: { restarts: 2 } });
 });
 
 test("replicas that nothing repairs are not expected to converge after lost messages", () => {
@@ -255,7 +255,7 @@ test("a run in which faults left no time for operations is unknown, but the data
   const flags = { simulate: true, nodes: "1", rate: "200", timeLimit: "3.01", seed: "1", faults };
   const judged = await runResolvedTest(resolveWith(REFERENCE_SOURCE, flags), { out: null });
   const because = expect.stringContaining("during the trials");
-  expect(summarizeOutcome(judged)).toMatchObject({ status: "unknown", because });
+  expect(judged.verdict).toMatchObject({ status: "unknown", because });
   expect(findDetails(judged.verdict.verdicts, "completed")?.recovered).not.toBe(false);
 });
 

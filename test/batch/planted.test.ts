@@ -1,20 +1,15 @@
 /** Shrinks the trials of a planted bug. They are simulated, so that the result is deterministic. */
 
-import { afterAll, expect, test } from "vitest";
-import { Runner } from "../../src/batch/runner.js";
-import { listEpisodes } from "../../src/batch/shrink/fewer-trials.js";
-import { createRerunLoop } from "../../src/batch/shrink/repeat-test.js";
-import { makeReruns } from "../../src/batch/shrink/reruns.js";
-import { summarizeOutcome } from "../../src/batch/shrink/run-outcome.js";
+import { readdirSync } from "node:fs";
+import { basename } from "node:path";
+import { expect, test } from "vitest";
+import { measureSeries } from "../../src/batch/shrink/fewer-trials.js";
+import { repeatViolation } from "../../src/batch/shrink/repeat-violation.js";
 import { createPlan } from "../../src/config/choose-plan.js";
-import { diagnose } from "../../src/diagnosis/violations.js";
+import { readConfig } from "../../src/directory/run-directory.js";
 import { runResolvedTest } from "../../src/harness/run-test.js";
 import { freshDir } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
-
-const neverAborted = new AbortController().signal;
-const runner = new Runner({ label: "planted bugs", signal: neverAborted });
-afterAll(() => runner.close());
 
 test("walks shrink to a few steps, which show the bug and which the correct store passes", async () => {
   const options = {
@@ -26,26 +21,31 @@ test("walks shrink to a few steps, which show the bug and which the correct stor
     trials: "walk",
   };
   const broken = planReference({ ...options, set: { bug: "raft-no-read-index" } });
-  const trials = createPlan(broken).known.filter(({ isWalk }) => isWalk);
-  const run = await runResolvedTest({ ...broken, written: trials }, { out: null });
-  const violation = summarizeOutcome(run).violations[0]!;
+  const resolved = { ...broken, written: createPlan(broken).known.filter(({ isWalk }) => isWalk) };
+  const { dir, violations } = await runResolvedTest(resolved, { out: freshDir() });
 
-  const finding = diagnose({ ...run, config: null }).violations[0]!;
-  const events = finding.story!.steps.flatMap((step) => step.events);
+  const events = violations[0]!.story!.steps.flatMap((step) => step.events);
   const proof = events.filter(({ kind }) => kind === "proof").map(({ operation }) => operation);
-  expect(new Set(proof)).toEqual(new Set(finding.violation.operations));
+  expect(new Set(proof)).toEqual(new Set(violations[0]!.violation.operations));
 
-  const { shortest } = await makeReruns({
-    resolved: broken,
-    trials: trials.slice(0, violation.trial + 1),
-    lastFaults: violation.lastFaults,
-    before: null,
+  const out = freshDir();
+  const { series, shown } = await repeatViolation({
+    dir,
+    resolved,
+    out,
+    jobs: 1,
     failFast: false,
-    repeat: createRerunLoop(broken, { runner, violation, kept: { out: freshDir() }, jobs: 1 }),
+    signal: new AbortController().signal,
+    warning: expect.unreachable,
   });
-  const { series, hit } = shortest!;
-  expect(listEpisodes(series, broken).length).toBeLessThanOrEqual(2);
+  expect(measureSeries(series, broken).steps).toBeLessThanOrEqual(2);
 
-  const correct = { ...planReference(options, hit.seed), written: series };
-  expect(summarizeOutcome(await runResolvedTest(correct, { out: null })).violations).toEqual([]);
+  // Only the rerun that tells the story keeps its folder. Each cluster has had the next seed.
+  const id = basename(shown!.summary!.dir!);
+  const seed = broken.test.seed + Number(id) - 1;
+  expect(readdirSync(out).filter((name) => name !== "latest")).toEqual([id]);
+  expect(readConfig(shown!.summary!.dir!)).toMatchObject({ value: { seed } });
+
+  const correct = { ...planReference(options, seed), written: series };
+  expect((await runResolvedTest(correct, { out: null })).verdict.status).toBe("valid");
 });

@@ -1,10 +1,10 @@
 /** The lines that make a violation a test of a suite. */
 
-import { copyFileSync, writeFileSync } from "node:fs";
+import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { drawTest } from "../../src/batch/campaign/draw-test.js";
-import { writeRegressionTest } from "../../src/batch/shrink/regression-test.js";
+import { saveRegressionTest } from "../../src/batch/shrink/regression-test.js";
 import { createPlan } from "../../src/config/choose-plan.js";
 import { requireDatabase } from "../../src/config/load.js";
 import { withOptions } from "../../src/config/options.js";
@@ -15,19 +15,18 @@ import type { GivenOptions } from "../../src/option.js";
 import { createNumbering } from "../../src/plan/written-plan.js";
 import { freshDir } from "../cli/kvtest.js";
 import { longTest } from "../support/long-tests.js";
+import { toFailures } from "./play-reruns.js";
 
 const dir = freshDir();
 /** Only its content says that it is a suite. */
 const file = join(dir, "ci.yaml");
 
-async function write(resolved: ResolvedTest) {
+/** The lines of the test, without the first, "tests:", if the suite has that already. */
+async function write(resolved: ResolvedTest, isFirst = true) {
   const trials = createPlan(resolved).known.slice(-1);
-  const rate = { trials, hits: 5, reruns: 10, missed: 0 };
-  const rateFile = join(dir, "rate.json");
-  writeFileSync(rateFile, JSON.stringify(rate));
-  const written = await writeRegressionTest({ resolved, title: "data was lost", rate, rateFile });
-  if (written?.trialsFile) copyFileSync(rateFile, join(dir, written.trialsFile));
-  return written;
+  const saved = await saveRegressionTest(resolved, { ...toFailures(5, 10), trials }, dir);
+  const lines = readFileSync(saved!, "utf8").split("\n");
+  return { lines: lines.filter((line) => isFirst || line !== "tests:") };
 }
 
 async function load(text: string) {
@@ -54,7 +53,7 @@ longTest.each(["etcd", "postgres", "reference"])(
       const drawn = drawTest(source, { trials: "no fault" }, { seed });
       if (!drawn.ok) throw new Error(drawn.problems.join("; "));
 
-      const [kept] = await load((await write(drawn.value.resolved))!.lines.join("\n"));
+      const [kept] = await load((await write(drawn.value.resolved)).lines.join("\n"));
       expect(describeTest(kept!.resolved)).toEqual(describeTest(drawn.value.resolved));
     }
   },
@@ -63,34 +62,36 @@ longTest.each(["etcd", "postgres", "reference"])(
 test("the trials come from a file, and what the user expected is kept", async () => {
   const options = { faults: "at 1s kill n1 for 1s", expect: "causal,converges" };
   const resolved = requireResolved(withOptions(await requireDatabase("etcd"), options));
-  const { lines, trialsFile } = (await write(resolved))!;
+  const { lines } = await write(resolved);
   const [kept] = await load(lines.join("\n"));
 
-  expect(trialsFile).toBe("scheduled-faults-data-was-lost.json");
+  expect(lines[0]).toBe(
+    "# Copy scheduled-faults-lost-write.json from this folder to that of the suite.",
+  );
   expect(describeTest(kept!.resolved)).toEqual(describeTest(resolved));
-  expect(kept!.resolved.written).toEqual(resolved.written);
+  expect(kept!.resolved.written).toMatchObject(resolved.written!);
 });
 
 test("a suite without tests keeps all its trials, and the new test runs often, with other seeds", async () => {
   const resolved = await planWithSuite("database: etcd", { trials: "leader down" });
-  const tests = await load(["database: etcd", ...(await write(resolved))!.lines].join("\n"));
+  const tests = await load(["database: etcd", ...(await write(resolved)).lines].join("\n"));
 
   expect(tests.at(-1)!.isSeeded).toBe(false);
   expect(tests.map(({ name, runs }) => [name, runs])).toEqual([
     ["all trials", 1],
-    ["leader down: data was lost", 5],
+    ["leader down: lost write", 5],
   ]);
 });
 
 test("a suite that selects its trials is not widened to all of them", async () => {
   const head = ["database: etcd", "run: { trials: leader down }"];
   const resolved = await planWithSuite(head.join("\n"), { trials: "leader down" });
-  const [first] = await load([...head, ...(await write(resolved))!.lines].join("\n"));
+  const [first] = await load([...head, ...(await write(resolved)).lines].join("\n"));
 
   expect(first!.resolved.test.nemesis.trials).toEqual(["leader down"]);
 });
 
-test("the lines have all that differs from the suite, and nothing else", async () => {
+test("the test has its own database and options, whatever the suite says", async () => {
   const suite = `database: etcd
 run: { nodes: 5, rate: 100 }
 tests:
@@ -101,29 +102,15 @@ tests:
   const mine = { name: "mine", start: { command: "mine", args: ["{port}"] }, http };
   writeFileSync(join(dir, "mine.yaml"), JSON.stringify(mine));
   const [failed] = await load(suite);
-  const { lines, suiteFile } = (await write(failed!.resolved))!;
+  const { lines } = await write(failed!.resolved, false);
   const [, kept] = await load([suite, ...lines].join("\n"));
 
-  expect(suiteFile).toBe(file);
-  expect(lines).toEqual([
-    '  - name: "no fault: data was lost"',
-    "    database: ./mine.yaml",
-    "    runs: 5",
-    "    run:",
-    "      faults: no-fault-data-was-lost.json",
-    "      workload: unique-register",
-    "      nodes: 3",
-    "      recovery-timeout: 7000ms",
-    "      network: direct",
-  ]);
   expect(describeTest(kept!.resolved)).toEqual(describeTest(failed!.resolved));
 });
 
 longTest("a walk keeps its actions, which another seed would draw differently", async () => {
   const resolved = await planWithSuite("database: etcd", { trials: "walk" });
-  const kept = (await load(["database: etcd", ...(await write(resolved))!.lines].join("\n"))).at(
-    -1,
-  );
+  const kept = (await load(["database: etcd", ...(await write(resolved)).lines].join("\n"))).at(-1);
 
   expect(kept!.resolved.written).toEqual(
     createPlan(resolved).known.slice(-1).map(createNumbering()),

@@ -3,7 +3,7 @@ import { existsSync, mkdtempSync, readdirSync, rmSync, statSync } from "node:fs"
 import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { withRunner } from "../../src/batch/runner.js";
+import { type Runner, withRunner } from "../../src/batch/runner.js";
 import { listProcesses, program, repoRoot, until } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
 
@@ -20,10 +20,8 @@ const WEAK = {
   nemesis: "partition",
   allowUntested: true,
 };
-const job = (seed: number, timeLimit = "1") => ({
-  test: planReference({ ...WEAK, timeLimit }, seed),
-  kept: null,
-});
+const runWeak = (runner: Runner, seed: number, timeLimit = "1") =>
+  runner.run(planReference({ ...WEAK, timeLimit }, seed), { out: label, isAdditional: true });
 
 /** The process ids of the workers, without the guardian. */
 const listWorkers = (): readonly number[] =>
@@ -34,9 +32,9 @@ const listWorkers = (): readonly number[] =>
 test("a seed gives the same result regardless of earlier runs of the worker", async () => {
   await withRunner({ label, signal: new AbortController().signal }, async (runner) => {
     const results = [];
-    for (const seed of [1, 2, 1]) results.push(await runner.evaluate(job(seed, "4")));
-    const [first, other, again] = results.map((reply) => reply?.result ?? reply);
-    expect(first).toMatchObject({ status: "invalid", violations: [{ checker: "linearizable" }] });
+    for (const seed of [1, 2, 1]) results.push((await runWeak(runner, seed, "4")).violations);
+    const [first, other, again] = results;
+    expect(first).toMatchObject([{ violation: { checker: "linearizable" } }]);
     expect(again).toEqual(first);
     expect(other).not.toEqual(first);
     expect(listWorkers()).toHaveLength(1);
@@ -47,42 +45,34 @@ test("a seed gives the same result regardless of earlier runs of the worker", as
 test("if a worker dies, its run fails, and another worker continues with the next run", async () => {
   const stop = new AbortController();
   await withRunner({ label, signal: stop.signal }, async (runner) => {
-    const lost = runner.evaluate(job(1, "10000"));
+    const lost = runner.run(planReference({ simulate: true, timeLimit: "10000" }), { out: label });
     const [pid = 0] = await until(
       "a worker has started",
       listWorkers,
       (found) => found.length === 1,
     );
     process.kill(pid, "SIGKILL");
-    expect((await lost)?.result).toBeNull();
-    expect((await lost)?.error).toMatchInlineSnapshot(
-      `"the process of the run ended without a result (SIGKILL)"`,
-    );
-    expect(await runner.evaluate(job(2))).toMatchObject({
-      result: expect.any(Object),
-      error: null,
-    });
-    const running = runner.evaluate(job(3, "10000"));
+    await expect(lost).rejects.toThrow("the process of the run ended without a result (SIGKILL)");
+    expect(await runWeak(runner, 2)).toMatchObject({ interrupted: false });
+
+    const running = runWeak(runner, 3, "10000");
     stop.abort();
-    expect(await Promise.all([running, runner.evaluate(job(4))])).toEqual([null, null]);
+    expect(await running).toMatchObject({ interrupted: true });
   });
   expect(listProcesses(label)).toEqual([]);
 });
 
 test("the runs of a search share a worker", async () => {
-  const request = {
-    test: planReference({ timeLimit: "4", rate: "20" }),
-    kept: { out: label },
-  };
+  const resolved = planReference({ timeLimit: "4", rate: "20" });
   const workersMax = Math.ceil(availableParallelism() / 3);
   await withRunner({ label, signal: new AbortController().signal }, async (runner) => {
     const seen = new Set<number>();
     const eventLoopLag = () => listWorkers().forEach((pid) => seen.add(pid));
     const runs = [1, 2].map(() =>
-      runner.evaluate({ ...request, observer: { eventLoopLag }, isOneOfMany: true }),
+      runner.run(resolved, { out: label, observer: { eventLoopLag } }, true),
     );
 
-    expect((await Promise.all(runs)).map((run) => run?.result?.status)).toEqual(["valid", "valid"]);
+    expect((await Promise.all(runs)).map((run) => run.verdict.status)).toEqual(["valid", "valid"]);
     expect(seen.size).toBe(Math.min(2, workersMax));
   });
   expect(listProcesses(label)).toEqual([]);
@@ -102,8 +92,8 @@ test.each([
   ["killed", STALE, "invalid"],
   ["killed", {}, undefined],
   ["interrupted", STALE, "invalid"],
-  ["interrupted", {}, undefined],
-] as const)("a run that is %s has an outcome only with a proof: %j", async (how, store, status) => {
+  ["interrupted", {}, "unknown"],
+] as const)("a run that is %s has a verdict only with a proof: %j", async (how, store, status) => {
   const endless = planReference({
     ...store,
     expect: ["linearizable"],
@@ -113,12 +103,12 @@ test.each([
   const stop = new AbortController();
 
   await withRunner({ label, signal: stop.signal }, async (runner) => {
-    const running = runner.evaluate({ test: endless, kept: { out: label } });
+    const running = runner.run(endless, { out: label }).catch(() => null);
     await awaitHistory();
     if (how === "killed") process.kill(listWorkers()[0]!, "SIGKILL");
     else stop.abort();
 
-    expect((await running)?.result?.status).toBe(status);
+    expect((await running)?.verdict.status).toBe(status);
   });
 });
 

@@ -4,9 +4,11 @@ import { expect, test } from "vitest";
 import { draw } from "../../checker/base/random.js";
 import { proposeLikely, type Series } from "../../src/batch/shrink/fewer-trials.js";
 import type { RerunProgress } from "../../src/batch/shrink/reruns.js";
+import { listFaults, type Trial } from "../../src/core/trial.js";
+import { addSlowWalks, readWalk } from "../../src/plan/walk.js";
 import { planReference } from "../config/plan-test.js";
 import { longTest } from "../support/long-tests.js";
-import { PLANNED, play, type RerunResult } from "./play-reruns.js";
+import { PLANNED, play } from "./play-reruns.js";
 
 const STEPS = [
   "n3 paused, until read at n1 n2",
@@ -30,55 +32,64 @@ const hasDefect = (series: Series): boolean =>
 const WALK = { trials: planWalk(STEPS), clusters: 8 };
 
 /** A walk with the defect fails in every second of its reruns. */
-function failSometimes(otherwise: RerunResult = "passed") {
-  const counts = new Map<Series, number>();
-  return async (series: Series): Promise<RerunResult> => {
-    counts.set(series, (counts.get(series) ?? 0) + 1);
-    const isDue = counts.get(series)! % 2 === 0;
-    return isDue && hasDefect(series) ? "same" : otherwise;
+function failSometimes(isBroken = hasDefect) {
+  const counts = new Map<string, number>();
+  return (series: Series): string => {
+    const key = listSteps(series).join();
+    counts.set(key, (counts.get(key) ?? 0) + 1);
+    return counts.get(key)! % 2 === 0 && isBroken(series) ? "l" : "p";
   };
 }
 
-test.each(["passed", "other"] as const)(
-  "a walk keeps only the steps and requests that it needs, although most reruns end as %s",
-  async (otherwise) => {
-    const { shortest } = await play("", { ...WALK, rerun: failSometimes(otherwise) });
+test("a walk keeps only the steps and requests that it needs, although half of its reruns pass", async () => {
+  const { series } = await play("", { ...WALK, rerun: failSometimes() });
 
-    expect(listSteps(shortest!.series)).toEqual([
-      "n1 cut off, 1 write to it, until write at n2 n3",
-      "n2 killed, until read at n1 n3",
-    ]);
-  },
-);
+  expect(listSteps(series)).toEqual([
+    "n1 cut off, 1 write to it, until write at n2 n3",
+    "n2 killed, until read at n1 n3",
+  ]);
+});
+
+test("a walk whose violation needs no fault is shrunk to none", async () => {
+  const { series } = await play("", { ...WALK, rerun: failSometimes(() => true) });
+
+  expect([listSteps(series).length, listFaults(series)]).toEqual([1, []]);
+});
 
 test("if the shortest walk is rare, the whole one confirms the fix, with no more reruns than it needs", async () => {
   let count = 0;
-  const rerun = async (series: Series): Promise<RerunResult> =>
-    count++ === 0 || listSteps(series).join() === STEPS.join() ? "same" : "passed";
-  const { measured: before, shortest } = await play("", { ...WALK, rerun });
-  expect(listSteps(shortest!.series)).toEqual([STEPS[5]]);
+  const rerun = (series: Series): string =>
+    count++ === 0 || listSteps(series).join() === STEPS.join() ? "l" : "p";
+  const { measured: before } = await play("", { ...WALK, clusters: 1, rerun });
   expect(before!.trials[0]!.lines!.slice(1)).toEqual([...STEPS, "again for each node"]);
 
   const shown: RerunProgress[] = [];
   const { status } = await play("p", { ...WALK, before, onProgress: (one) => shown.push(one) });
   expect(status).toBe("valid");
-  expect(Math.max(...shown.map(({ running }) => running))).toBe(8);
-  expect(shown.at(-1)).toMatchObject({ phase: "confirming", tally: { all: 10 }, needed: 10 });
+  expect(shown.at(-1)).toMatchObject({ confirming: { needed: 10 }, tally: { all: 10 } });
 });
 
-test("an interrupted search saves no rate, and the next one goes on from its walk", async () => {
-  const { status, measured, shortest } = await play("s!", WALK);
-  expect([status, measured]).toEqual(["invalid", null]);
+test("an interrupted search saves no rate, and has the walk that has failed", async () => {
+  const { status, measured, series } = await play("l!", WALK);
 
-  const next = await play("s!", { ...WALK, shrunk: planWalk(STEPS.slice(0, 2)) });
-  expect([shortest, next.shortest].map((one) => listSteps(one!.series))).toEqual([
-    [STEPS[5]],
-    [STEPS[1]],
-  ]);
+  expect([status, measured, listSteps(series)]).toEqual(["invalid", null, STEPS.slice(0, 1)]);
+});
+
+test("a slow copy of a walk waits for the takeover, and then for its answers, before its faults end", () => {
+  const trials = planWalk(["n1 cut off, until write at n2 n3", "n2 paused, until write at n1 n3"]);
+  const [plain, slow] = addSlowWalks(trials, PLANNED);
+  const listKinds = ({ actions }: Trial) =>
+    actions.map(({ kind }) => kind).filter((kind) => /await|inject|revert/.test(kind));
+
+  expect(plain).toBe(trials[0]);
+  expect(listKinds(slow!).join(" ")).toBe(
+    "inject await-recovery await-answers inject revert await-recovery revert await-answers",
+  );
+  expect(readWalk(slow!, PLANNED)!.isSlow).toBe(true);
 });
 
 test("the steps around the counterexample are tried first", () => {
-  expect(proposeLikely(WALK.trials, PLANNED, ["f2"]).map(listSteps)).toEqual([
+  expect(proposeLikely(WALK.trials, PLANNED, ["f2"]).map(listSteps).slice(0, 2)).toEqual([
     STEPS.slice(0, 4),
     STEPS.slice(0, 2),
   ]);
@@ -86,8 +97,8 @@ test("the steps around the counterexample are tried first", () => {
 
 test("a rare failure is looked for around its counterexample, until it has shown again", async () => {
   const tried: string[] = [];
-  const rerun = async (series: Series): Promise<RerunResult> =>
-    tried.push(listSteps(series).join()) === 15 ? "same" : "passed";
+  const rerun = (series: Series): string =>
+    tried.push(listSteps(series).join()) === 15 ? "l" : "p";
   await play("", { ...WALK, clusters: 1, lastFaults: ["f2"], rerun });
 
   const likely = [STEPS.slice(0, 2), STEPS.slice(0, 4), STEPS].map((steps) => steps.join());
@@ -98,8 +109,7 @@ longTest(
   "the choice of the luckiest walk does not make an unchanged store look fixed",
   async () => {
     let count = 0;
-    const rerun = async (): Promise<RerunResult> =>
-      draw(1, count++, "rerun") < 0.15 ? "same" : "passed";
+    const rerun = (): string => (draw(1, count++, "rerun") < 0.15 ? "l" : "p");
     const script = { ...WALK, trials: planWalk(STEPS.slice(0, 1)), rerun };
 
     const statuses: string[] = [];

@@ -52,10 +52,9 @@ describe.skipIf(!hasPython)("an HTTP store written in Python", () => {
     expect(readFileSync(join(dir, "out/junit.xml"), "utf8")).toContain(
       'tests="2" failures="0" errors="0"',
     );
-    const runs = readdirSync(join(dir, "runs")).filter((name) => name.includes("-notes-"));
-    const histories = runs.map((name) =>
-      readFileSync(join(dir, "runs", name, "history.jsonl"), "utf8"),
-    );
+    const histories = readdirSync(join(dir, "runs"), { recursive: true, encoding: "utf8" })
+      .filter((name) => name.endsWith("history.jsonl"))
+      .map((name) => readFileSync(join(dir, "runs", name), "utf8"));
     expect(histories.some((text) => text.includes('"f":"partition"'))).toBe(true);
     expect(histories.some((text) => text.includes('"f":"kill"'))).toBe(true);
     expect(listProcesses(dir)).toEqual([]);
@@ -80,15 +79,14 @@ describe.skipIf(!hasPython)("an HTTP store written in Python", () => {
     expect(ended.stdout).toMatch(
       /^::error file=kvtest\.config\.yaml,line=12,title=kvtest%3A reads::.*Reads returned old values\. Client /m,
     );
-    expect(readFileSync(summary, "utf8")).toContain("| reads | failed |");
+    expect(readFileSync(summary, "utf8")).toContain("    FAIL     reads");
     expect(readFileSync(join(dir, "junit.xml"), "utf8")).toMatch(
       /<failure type="failed" message="[^"]*\(not linearizable\)/,
     );
     // The run directory can be checked again.
     const again = await kvtestHere(["check", "runs/latest"], dir);
     expect(again.exitCode).toBe(1);
-    const page = readdirSync(join(dir, "runs")).find((name) => name.includes("-notes-")) ?? "";
-    expect(readFileSync(join(dir, "runs", page, "report.html"), "utf8")).toMatch(/[">]notes["<]/);
+    expect(readFileSync(join(dir, "runs/latest/report.html"), "utf8")).toMatch(/[">]notes["<]/);
   });
 
   test("is stopped by Ctrl-C", async () => {
@@ -103,7 +101,7 @@ describe.skipIf(!hasPython)("an HTTP store written in Python", () => {
     expect(listProcesses(dir).length).toBeGreaterThanOrEqual(3);
     // This is what SIGKILL would leave.
     expect(readFileSync(join(dir, "junit.xml"), "utf8")).toMatch(
-      /errors="1"[^]*reproduce: .* --only long --seed \d+/,
+      /errors="1"[^]*reproduce .* --only long --seed \d+/,
     );
     running.kill("SIGINT");
     const { exitCode, stdout } = await running;
@@ -152,7 +150,7 @@ tests:
 `);
   const { exitCode, stdout } = await kvtest(["ci", "--quiet"], dir);
   expect(stdout).toMatch(
-    /UNKNOWN +broken\n +the run failed: n\d ended before it was ready; its log:\n +runs/,
+    /UNKNOWN +broken\n +why +the run failed: n\d ended before it was ready; its log:\n +runs/,
   );
   expect(stdout).toContain("1 passed, 1 unknown");
   expect(exitCode).toBe(2);

@@ -1,4 +1,4 @@
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
 import { listFaults, type Trial } from "../../src/core/trial.js";
@@ -34,7 +34,7 @@ tests:
       expect(await lastLine()).toBe("2 passed, 1 failed (seed 1)");
       expect(stoppedEarly.trim().split("\n").at(-1)).toBe("1 passed, 1 failed, 1 skipped (seed 1)");
       expect(readFileSync(join(dir, "j.xml"), "utf8")).toMatch(
-        /tests="3" failures="1" errors="0" skipped="1"[^]*load: .* 0 failed, 0 unknown[^]*"leader"><skipped/,
+        /tests="3" failures="1" errors="0" skipped="1"[^]*tested .* 0 failed, 0 unknown[^]*"leader"><skipped/,
       );
     },
   );
@@ -45,21 +45,23 @@ tests:
     const brief = await run();
     expect(brief).toMatch(/^pass +leader .*: linearizable\n +linearizable +yes /);
     expect(brief).toMatch(/stale reads +none .*\n +lost writes +none .*\n +converges +yes /);
-    expect(brief).toMatch(/ 0 failed, 0 unknown\n\n +not tested faults .*--nemesis.*\n +page /);
+    expect(brief).toMatch(/ 0 failed, 0 unknown\n +not tested faults .*--nemesis.*\n +page /);
     expect(brief).toMatch(/\n1 passed, 2 skipped \(seed 1\)$/);
     expect((await run("--verbose")).replaceAll(/\s+/g, " ")).toMatch(
-      /Trials: no fault\. Read back: .* report: runs/,
+      /Trials: no fault\. Read back: .* page runs/,
     );
   });
 
   test("has a page with the failures first, which links to the reports and is in the index", async () => {
     const [, file = "no page"] = /^ +page +(.+)$/m.exec(stoppedEarly) ?? [];
     const page = readFileSync(join(dir, file), "utf8");
-    const names = [...page.matchAll(/<th scope="row">(\w+)/g)].map(([, name]) => name);
-    expect(names).toEqual(["followers", "sequencer", "leader"]);
+    const names = [...page.matchAll(/<h2 id="test-\d">(\w+)/g)].map(([, name]) => name);
+    expect(names).toEqual(["followers", "sequencer"]);
     expect(page).toContain("--only followers --seed 1");
-    expect(page).toMatch(/>followers<.*linearizable: <b>no<\/b>.*stale reads: <b>\d+<\/b>/);
-    const reports = [...page.matchAll(/href="(\.\.[^"]+)">report/g)].map(([, link]) =>
+    expect(page).toMatch(
+      />followers: failed<[^]*linearizable: <b>no<\/b>.*stale reads: <b>\d+<\/b>/,
+    );
+    const reports = [...page.matchAll(/href="([^"]+)">Open the report/g)].map(([, link]) =>
       readFileSync(join(dir, file, "..", link!), "utf8"),
     );
     expect(page).toMatch(/<p>[\d,]+ operations succeeded, .*0 failed, 0 unknown/);
@@ -93,10 +95,7 @@ tests:
   for (const text of [read("junit.xml"), read("runs/latest/verdict.json")]) {
     expect(text).toContain(`Reads returned old values. ${example}`);
   }
-  expect(read("runs/index.html")).toContain(
-    `Invalid: reads returned old values</a> <small>${example}`,
-  );
-  expect(stdout).toMatch(/no fault +[\d,]+ +none/);
+  expect(read("runs/index.html")).toContain("followers: reads returned old values");
   expect(stderr).toMatch(/ s {2}violation: .*lient \d+ read .* The run goes on/);
 });
 
@@ -258,24 +257,25 @@ database:
   }
 });
 
-longTest(
-  "a failure begins with its counterexample, and lists only the trials that failed",
-  async () => {
-    const dir = project(`
-run: { simulate: true, nodes: 3, rate: 100, workload: unique-register, read-from: any, write-quorum: 1 }
-tests: [{ name: followers, run: { trials: [isolated, all nodes down] }, expect: fresh }]
-`);
-    const { exitCode, stdout } = await kvtestHere(["ci", "--quiet", "--seed", "1"], dir);
-    expect(exitCode).toBe(1);
-    expect(stdout).toMatch(/1\. Reads returned old values[^]*\n +trial +[^]*follower isolated/);
+longTest("a failure is one story with one page, and a pass fits in twelve lines", async () => {
+  const run = async (settings: string, time: string) => {
+    const dir = project(`run: { simulate: true, nodes: 3, nemesis: partition, ${settings} }`);
+    const { exitCode, stdout } = await kvtestHere(
+      ["ci", "--quiet", "--seed", "1", "--for", time],
+      dir,
+    );
+    const folders = readdirSync(join(dir, "runs")).filter((name) => /^\d/.test(name));
+    expect([folders.length, stdout.match(/\.html$/gm)!.length], stdout).toEqual([1, 1]);
+    return { exitCode, stdout, lines: stdout.trimEnd().split("\n").length };
+  };
 
-    // A follower may lag in any trial, so chance decides which of the other two fails as well.
-    const staleReads = [
-      ...stdout.matchAll(/^ +(?:.* isolated \(n\d\)|all nodes down) {2,}(\S+)/gm),
-    ];
-    expect(staleReads.map(([, count]) => Number(count) > 0)).toBeOneOf([[true], [true, true]]);
-  },
-);
+  const failed = await run("mode: raft, trials: usual, set: bug=raft-no-read-index", "5m");
+  expect(failed.stdout).toMatch(/^FAIL [^]*A violation shows in \d+ of \d+ reruns[^]*reproduce /);
+  expect([failed.exitCode, failed.lines <= 20], failed.stdout).toEqual([1, true]);
+
+  const passed = await run("mode: raft, trials: usual", "0");
+  expect([passed.exitCode, passed.lines <= 12], passed.stdout).toEqual([0, true]);
+});
 
 longTest(
   "a test with several runs ends at its first failure, and the next test has all its runs",

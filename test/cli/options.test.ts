@@ -33,23 +33,23 @@ test("a repeated list is joined", async () => {
   );
 });
 
-longTest(
-  "leader-follower is the leader mode, and the folder of a run is named after its mode",
-  async () => {
-    const run = async (mode: string) => {
-      await here(`run ${SHORT} --mode ${mode} --seed 1`);
-      return [(JSON.parse(readLatest("config.json")) as RunConfig).id, readLatest("history.jsonl")];
-    };
-    const [, history] = await run("leader");
-    expect(await run("leader-follower")).toEqual([expect.stringContaining("-leader-"), history]);
-    expect((await run("quorum"))[0]).toMatch(/Z-register-reference-quorum-no-faults-s1$/);
+longTest("leader-follower is the leader mode", async () => {
+  const run = async (mode: string) => {
+    await here(`run ${SHORT} --mode ${mode} --seed 1`);
+    return [
+      (JSON.parse(readLatest("config.json")) as RunConfig).database.title,
+      readLatest("history.jsonl"),
+    ];
+  };
+  const [, history] = await run("leader");
+  expect(await run("leader-follower")).toEqual([expect.stringContaining("leader mode"), history]);
+  expect((await run("quorum"))[0]).toContain("quorum mode");
 
-    for (const words of ["sweep --list", "sweep --write-quorum 1..5 --list", "run --help"]) {
-      const { stdout } = await here(`${words} --mode leader`);
-      expect((await here(`${words} --mode leader-follower`)).stdout).toBe(stdout);
-    }
-  },
-);
+  for (const words of ["sweep --list", "sweep --write-quorum 1..5 --list", "run --help"]) {
+    const { stdout } = await here(`${words} --mode leader`);
+    expect((await here(`${words} --mode leader-follower`)).stdout).toBe(stdout);
+  }
+});
 
 test.each([
   "run --nodes 3 --nodes 5",
@@ -140,7 +140,7 @@ longTest("a failure in ci prints the command that repeats its last attempt", asy
   writeSuite(`retries: 3\ntests: [{ name: a, run: { ${run} }, expect: [throughput > 9000/s] }]`);
   const failed = await here("ci --quiet --seed 5");
   const recorded = ["faults.json", "history.jsonl"].map(readLatest);
-  const [, command = ""] = /reproduce: npx kvtest (.*)/.exec(failed.stdout) ?? [];
+  const [, command = ""] = /reproduce {2}npx kvtest (.*)/.exec(failed.stdout) ?? [];
   expect(command).toBe("ci kvtest.config.yaml --only a --seed 8");
   expect((await here(command)).exitCode).toBe(1);
   expect(["faults.json", "history.jsonl"].map(readLatest)).toEqual(recorded);

@@ -89,6 +89,6 @@ test("--fail-fast does not wait for a cluster that is still starting", async () 
   const { exitCode, stderr } = await kvtest(["ci", "--jobs", "2", "--fail-fast"], dir);
   expect(exitCode, stderr).toBe(1);
   const clusters = dirname(realpathSync(join(dir, "runs/latest")));
-  expect(readdirSync(clusters).filter((name) => name.includes("quirky"))).toHaveLength(1);
+  expect(readdirSync(clusters).filter((name) => name !== "latest")).toHaveLength(1);
   expect(listProcesses(dir)).toEqual([]);
 }, 300_000);

@@ -22,6 +22,13 @@ function writeSuite(dir: string, run: object, fields: object = {}): void {
   writeFileSync(join(dir, "kvtest.config.yaml"), JSON.stringify(suite));
 }
 
+/** Writes down that the trials which have failed again do so in each of ten reruns. */
+function writeFailures(dir: string, fields: object = {}): void {
+  const { trials } = JSON.parse(readFileSync(join(dir, "runs/latest/shrunk.json"), "utf8"));
+  const frequency = { trials, hits: 10, reruns: 10, ...fields };
+  writeFileSync(join(dir, "runs/latest/failures.json"), JSON.stringify(frequency));
+}
+
 test.concurrent("a change that only delays the stale answer past the timeout is no fix", async () => {
   const dir = freshDir();
   writeSuite(dir, { timeLimit: "5s", faults: "at 0.5s isolate n3 for 4s" });
@@ -34,7 +41,7 @@ test.concurrent("a change that only delays the stale answer past the timeout is 
     INDEX_MS: "2000",
   });
   expect(delayed.exitCode, delayed.output).toBe(1);
-  expect(delayed.output).toMatch(/the same violation in [1-9]/);
+  expect(delayed.output).toMatch(/A violation shows in [1-9]/);
 });
 
 test.concurrent("a fix is confirmed although it makes the followers refuse reads", async () => {
@@ -56,11 +63,7 @@ test.concurrent("a fix is confirmed although it makes the followers refuse reads
 
   // One rerun saves its trials. The counts are then raised, since measuring them takes nine more.
   await runInProject(dir, [...LIKE, "--fail-fast"], { READS: "local" });
-  const { trials } = JSON.parse(readFileSync(join(dir, "runs/latest/rate.json"), "utf8"));
-  // That rerun may have ended before it sent a write to n3.
-  trials[0].aims = ["isolated-read", "isolated-write"];
-  const rate = { trials, hits: 10, reruns: 10, missed: 0 };
-  writeFileSync(join(dir, "runs/latest/rate.json"), JSON.stringify(rate));
+  writeFailures(dir, { needs: ["isolated-read", "isolated-write"] });
 
   writeSuite(dir, run, { clientNodes: ["n1"] });
   const fixed = await runInProject(dir, LIKE, { READS: "leader" });
@@ -68,20 +71,19 @@ test.concurrent("a fix is confirmed although it makes the followers refuse reads
   expect(fixed.output).toContain("the reruns do not compare the replicas");
 });
 
-test("a gate prints its failure, and then shrinks the walk in the time that it has left", async () => {
+test("a gate shrinks its story in the time that it has left", async () => {
   const dir = freshDir();
   writeSuite(dir, { trials: "usual", nemesis: "partition" }, { failover: "never" });
   const args = ["ci", "--quiet", "--seed", "1", "--jobs", "2", "--for", "5m"];
   const ci = await runInProject(dir, args, { READS: "local" });
 
   expect(ci.exitCode, ci.output).toBe(1);
-  expect(ci.output).toMatch(
-    /FAIL .* reproduce: .* With [1-4] outages? and \d+ planned requests, it showed in/,
-  );
+  expect(ci.output).toMatch(/FAIL .* A violation shows in \d+ of \d+ reruns.* reproduce /);
+  expect(ci.output).not.toContain("not shrunk");
   expect(existsSync(join(dir, "runs/latest/shrunk.json"))).toBe(true);
 });
 
-test("an election that outlasts the steps of a walk is no fix", async () => {
+test("an election or a stale answer that outlasts the steps of a walk is no fix", async () => {
   const dir = freshDir();
   const raft = join(import.meta.dirname, "../run/raft-store.mjs");
   const start = { command: "node", args: [raft, "{name}", "{port}", "{data}", "{peers}"] };
@@ -94,14 +96,13 @@ test("an election that outlasts the steps of a walk is no fix", async () => {
 
   // As above, the counts are written down instead of being measured.
   await runInProject(dir, [...LIKE, "--fail-fast"], broken);
-  const { trials } = JSON.parse(readFileSync(join(dir, "runs/latest/shrunk.json"), "utf8"));
-  writeFileSync(
-    join(dir, "runs/latest/rate.json"),
-    JSON.stringify({ trials, hits: 10, reruns: 10 }),
-  );
+  writeFailures(dir);
 
   const slower = await runInProject(dir, [...LIKE, "--fail-fast"], { ...broken, ELECT_MS: "4500" });
   expect(slower.exitCode, slower.output).toBe(1);
+
+  const late = await runInProject(dir, [...LIKE, "--fail-fast"], { ...broken, ASK_MS: "600" });
+  expect(late.exitCode, late.output).toBe(1);
 
   const regression = await runInProject(dir, ["ci", "--quiet", "--fail-fast", "--runs", "5"], {
     ...broken,

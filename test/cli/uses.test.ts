@@ -14,7 +14,7 @@ const FAULTS = "at 0.5s isolate n3 for 1s";
 
 /** Replaces what depends on the clock of the machine. */
 const hideDates = (text: string): string =>
-  text.replaceAll(/\d{4}-?\d\d-?\d\d[T ]\d[\d:.-]*\dZ?/g, "DATE");
+  text.replaceAll(/\d{4}-?\d\d-?\d\d[T -]\d[\d:.-]*\dZ?/g, "DATE");
 
 const expectOutput = (name: string, text: string): Promise<void> =>
   expect(`${hideDates(text)}\n`).toMatchFileSnapshot(`snapshots/${name}.txt`);

@@ -56,6 +56,6 @@ test("a node that crashes once in the smoke test fails the run", async () => {
   const { exitCode, stdout } = await kvtest(RUN, createScript(script));
   expect([exitCode, stdout]).toEqual([
     1,
-    expect.stringContaining("exited by itself (exit code 3)"),
+    expect.stringContaining("n1 exits by itself (exit code 3)"),
   ]);
 });

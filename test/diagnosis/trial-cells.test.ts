@@ -8,7 +8,6 @@ import type { LostWrites, Validity } from "../../checker/verdict.js";
 import type { PlacedSymptom } from "../../src/diagnosis/symptoms.js";
 import {
   explainTable,
-  joinTables,
   listTableCells,
   type TrialTable,
   tabulateTrials,
@@ -60,7 +59,7 @@ const compared = (status: Validity, comparisons?: object[], source = "dumps") =>
   check("converges", status, { details: { comparisons, source } });
 
 test("a history without trials has no table", () => {
-  expect([tabulate([], { trials: "" }), joinTables([null])]).toEqual([null, null]);
+  expect(tabulate([], { trials: "" })).toBeNull();
 });
 
 test("stale reads add up over the turns of a trial, and are none only if something was read", () => {
@@ -234,25 +233,6 @@ test("a row says so if none of its faults had an effect", () => {
     ["b (no effect)"],
   ]);
   expect(tabulate([], { more: [...idle, ...effective] })!.rows[1]!.trial).toBe("b");
-});
-
-test("in a joined table, a column that a run lacks is open for its trials", () => {
-  const first = tabulate([check("set", "valid")], { trials: "a", expectedChecks: ["set"] });
-  const second = tabulate([fresh("invalid", [2, 9])], { trials: "b" });
-
-  expect(listColumns(joinTables([first, null, second]))).toEqual([
-    "set: yes ?",
-    "stale reads*: ? 2",
-  ]);
-});
-
-test("in a joined table, a trial with stale reads is not linearizable", () => {
-  const expectedChecks: CheckerName[] = ["linearizable"];
-  const first = tabulate([check("linearizable", "valid")], { trials: "a", expectedChecks });
-  const second = tabulate([fresh("invalid", [2, 9], [0, 9])], { trials: "bc" });
-
-  const { rows } = joinTables([first, second])!;
-  expect(rows.map(({ cells }) => cells[0]!.status)).toEqual(["valid", "invalid", "unknown"]);
 });
 
 test("a trial is available for the kinds of operations that it had itself", () => {

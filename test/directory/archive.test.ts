@@ -25,10 +25,8 @@ function header(): Omit<RunConfig, "id"> {
   };
 }
 
-test("run IDs sort by time and contain the settings", () => {
-  expect(
-    formatRunId(new Date("2026-01-02T03:04:05.678Z"), ["register", "reference", "no-faults", "s7"]),
-  ).toBe("20260102T030405Z-register-reference-no-faults-s7");
+test("run IDs are short, and sort by time", () => {
+  expect(formatRunId(new Date("2026-01-02T03:04:05.678Z"))).toBe("20260102-030405");
 });
 
 test("two runs in the same second have separate directories, and latest points to the newer one", () => {

@@ -15,7 +15,6 @@ const TEST_FILES = [
   "diagnosis/scorecard",
   "diagnosis/trial-cells",
   "diagnosis/trial-table",
-  "batch/judge-rerun",
   "batch/reruns",
   "batch/circumstances",
   "checker/run/tested",

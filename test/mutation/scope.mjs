@@ -8,7 +8,6 @@ const UNDECISIVE =
 
 /** These files mostly act. Only the listed functions record evidence, or judge it. */
 const EVIDENCE = {
-  "src/batch/shrink/repeat-test.ts": ["countResults", "listSeen", "judgeRerun", "isSameViolation"],
   "src/run/probe-keys.ts": ["probe"],
   "src/run/run-trials.ts": ["findBlocked", "noteFailover"],
   "src/run/run-trial.ts": ["assignRoles"],

@@ -198,10 +198,9 @@ test("the shortest series has only the trials that a violation needs", async () 
   const trials = "abcdefg".split("").map((name): Trial => ({ name, actions: [wait(9)] }));
   const nameTrials = (series: readonly Trial[]) => series.map(({ name }) => name).join("");
   const shorten = async (needed: RegExp) => {
-    const rerun = async (one: readonly Trial[]) =>
-      needed.test(nameTrials(one)) ? "same" : "passed";
-    const { shortest } = await play("", { trials, rerun });
-    return shortest && nameTrials(shortest.series);
+    const rerun = (one: readonly Trial[]) => (needed.test(nameTrials(one)) ? "l" : "p");
+    const { series, measured } = await play("", { trials, rerun });
+    return measured && nameTrials(series);
   };
   expect(await Promise.all([/g/, /d.*g/, /b/, /h/].map(shorten))).toEqual(["g", "dg", "b", null]);
 });

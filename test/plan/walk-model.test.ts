@@ -146,7 +146,7 @@ test("a walk for each node is the same walk with the names of all nodes shifted"
     const shift = (line: string, turn: number): string =>
       line.replaceAll(/\bn(\d)\b/g, (_, number) => nodes[(number - 1 + turn) % nodes.length]!);
 
-    expect(listTurns({ ...walk, lines }, 0, resolved).map((one) => one.lines)).toEqual(
+    expect(listTurns([{ ...walk, lines }], resolved).map((one) => one.lines)).toEqual(
       nodes.map((_, turn) => walk.lines!.map((line) => shift(line, turn))),
     );
   });

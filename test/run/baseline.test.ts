@@ -9,12 +9,12 @@ import { judgeHistory } from "../../checker/judge.js";
 import { readRunRecord } from "../../checker/run/run-record.js";
 import type { Time } from "../../nemesis/time.js";
 import { sleep } from "../../nemesis/timeout.js";
-import { readRun } from "../../src/batch/evaluations.js";
 import { createJudgeOptions } from "../../src/check/judge-options.js";
 import type { Completion } from "../../src/core/client.js";
 import { findCentre } from "../../src/run/find-leader.js";
 import type { Invocation } from "../../src/workload/generator.js";
 import { planReference } from "../config/plan-test.js";
+import { readRecordedHistory } from "../directory/recorded-history.js";
 import { simulateEvents } from "../reference/simulate.js";
 import { longTest } from "../support/long-tests.js";
 import { expectStatus } from "../support/wording.js";
@@ -276,7 +276,7 @@ async function findRateWithPool(threads: number) {
     }),
     { rate: 200, timeLimit: 1 },
   );
-  return readRunRecord((await readRun(dir)).history)!.load?.rate;
+  return readRunRecord(await readRecordedHistory(dir))!.load?.rate;
 }
 
 longTest(

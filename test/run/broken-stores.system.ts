@@ -241,7 +241,8 @@ describe.concurrent("a defect that needs a certain situation", () => {
 test("a campaign reports harmful data once, and goes on without it", async () => {
   const load =
     "--workload unique-register --nemesis pause --time-limit 2 --rate 50 --concurrency 6";
-  const args = `campaign --db kvtest.config.yaml --runs 2 --jobs 1 --quiet ${load}`.split(" ");
+  const args = `campaign --db kvtest.config.yaml --runs 2 --jobs 1 ${load}`.split(" ");
+  args.push("--quiet", "--verbose");
 
   const { exitCode, output } = await runInProject(await createProject(), args, {
     DEFECT: "dies-of-large-values",

@@ -2,8 +2,8 @@
 // A small Raft store: PUT, GET, DELETE /kv/KEY, POST /cas/KEY {from,to}. Followers pass writes on,
 // and read their own copy at the leader's index. node raft-store.mjs NAME PORT DIR PEERS. BUGS=a,b
 // switches defects on; each prints "FIRED name" when its wrong branch is first taken. ELECT_MS: the
-// shortest election timeout. PREFER: the node that stands first. /block and /elect are hooks for
-// scripts.
+// shortest election timeout. PREFER: the node that stands first. ASK_MS: how long a leader with
+// "reads-without-quorum" waits for the others all the same. /block and /elect are hooks for scripts.
 import { randomUUID } from "node:crypto";
 import fs from "node:fs";
 import http from "node:http";
@@ -324,7 +324,11 @@ async function readIndex() {
     throw new Error("not the leader");
   }
   let index = commit;
-  if (bug("reads-without-quorum")) return index;
+  if (bug("reads-without-quorum")) {
+    const r = ++round;
+    if (env.ASK_MS) await until(() => most(r, acked) >= r, Number(env.ASK_MS));
+    return index;
+  }
   if (term === t && bug("reads-when-long-alone", (ticks - most(ticks, ackTick)) * 20 > 5000)) {
     return index;
   }

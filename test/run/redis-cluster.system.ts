@@ -4,9 +4,9 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { hasFailedOver, listOutages } from "../../checker/run/outages.js";
-import { readRun } from "../../src/batch/evaluations.js";
 import { freshDir, kvtest, repoRoot } from "../cli/kvtest.js";
 import { HAS_NAMESPACES } from "../cli/ordinary-user.js";
+import { readRecordedHistory } from "../directory/recorded-history.js";
 
 test.runIf(HAS_NAMESPACES)(
   "Redis Cluster loses writes when a replica takes over from a primary that is cut off",
@@ -19,7 +19,7 @@ test.runIf(HAS_NAMESPACES)(
     const { dir, lostWrites } = JSON.parse(stdout);
     expect(lostWrites.count).toBeGreaterThan(0);
 
-    const { served } = listOutages((await readRun(dir)).history).find(hasFailedOver)!.keys;
+    const { served } = listOutages(await readRecordedHistory(dir)).find(hasFailedOver)!.keys;
     const logs = served
       .filter(({ refusedMs }) => refusedMs !== undefined)
       .map(({ node }) => readFileSync(join(dir, "logs", `${node}.log`), "utf8"));

@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, readdirSync, writeFileSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, readlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { runTest } from "../../src/library/run.js";
@@ -70,7 +70,7 @@ longTest("kvtest report --list lists the newest run first", async () => {
   }
   const listed = (await kvtestHere(["report", "--list", out])).stdout.trim().split("\n");
   expect(listed).toHaveLength(2);
-  expect(listed[0]).toContain("-s2");
+  expect(listed[0]).toContain(readlinkSync(join(out, "latest")));
   expect(readdirSync(out).filter((name) => name.endsWith(".part"))).toEqual([]);
 });
 

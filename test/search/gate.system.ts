@@ -47,7 +47,7 @@ test("two clusters share the mixes, measure nothing before them, and leave one f
   );
   expect(existsSync(join(dir, attempt.dir!, "report.html"))).toBe(true);
   expect(readdirSync(join(dir, "runs")).filter((name) => /^\d/.test(name))).toHaveLength(1);
-  expect((await kvtest(["report", "--list"], dir)).stdout).toMatch(/^valid +\w+-suite .*$/);
+  expect((await kvtest(["report", "--list"], dir)).stdout).toMatch(/^valid +[\d-]+-suite .*$/);
 });
 
 test("a primary that acknowledges alone is caught, although no other walk outlasts its takeover", async () => {

@@ -46,7 +46,7 @@ tests: [{ name: x, expect: [linearizable] }]`,
     );
 
     expect(exitCode, output).toBe(1);
-    expect(output).toMatch(/1\. Reads returned old values[^]*reproduce: npx kvtest run --like /);
+    expect(output).toMatch(/: reads returned old values[^]*reproduce {2}npx kvtest run --like /);
   },
 );
 

@@ -10,6 +10,7 @@
 
 import { omit } from "es-toolkit";
 import { addTo } from "../../../checker/base/lists.js";
+import { memoize } from "../../../checker/base/memoize.js";
 import { toKebabCase } from "../../../checker/base/text.js";
 import { checkerForWorkload } from "../../../checker/judge.js";
 import { createDraw, type LabelledDraw, pickOne } from "../../../nemesis/schedule/draw.js";
@@ -70,12 +71,9 @@ export function drawTest(
   given: Setting,
   request: DrawRequest,
 ): ParseResult<DrawnTest> {
-  const { seed } = request;
   const problems: (readonly string[])[] = [];
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
-    const pick = createDraw(seed, attempt, "test");
-    const spread = attempt < EVEN_ATTEMPTS ? spreadEvenly(seed) : pick;
-    const drawn = new Draft(source, given, request, { pick, spread }).complete();
+    const drawn = new Draft(source, given, request, attempt).complete();
     if (drawn.ok) return drawn;
     problems.push(drawn.problems);
   }
@@ -117,16 +115,14 @@ const SUGGESTED = ["workload", "nodes", "rate", "timeLimit", "trials"];
  * A cache for each test, by its options. Trying every workload and fault takes as long as a short
  * simulation, and many seeds have the same cluster.
  */
-type Remembered<T> = WeakMap<TestSource, Map<string, T>>;
-const WORKLOADS_OF: Remembered<readonly TestSpec[]> = new WeakMap();
-const FAULTS_OF: Remembered<readonly PossibleFault[]> = new WeakMap();
+const findCache = memoize(() => ({
+  workloads: new Map<string, readonly TestSpec[]>(),
+  faults: new Map<string, readonly PossibleFault[]>(),
+}));
 
-function remember<T>(all: Remembered<T>, source: TestSource, options: Setting, find: () => T): T {
-  const known = all.get(source) ?? new Map<string, T>();
+function remember<T>(known: Map<string, T>, options: Setting, find: () => T): T {
   const key = JSON.stringify(options);
-  const found = known.get(key) ?? find();
-  all.set(source, known.set(key, found));
-  return found;
+  return known.get(key) ?? known.set(key, find()).get(key)!;
 }
 
 /** The field of a `Setting` for the name of an option or of a setting. */
@@ -136,7 +132,6 @@ const toField = (name: string): string =>
 /** The options of one attempt to draw a test. Each step adds to the options of the steps before. */
 class Draft {
   readonly #source: TestSource;
-  readonly #seed: number;
   readonly #request: DrawRequest;
   readonly #pick: LabelledDraw;
   readonly #spread: Spread;
@@ -148,20 +143,12 @@ class Draft {
   #subject: Setting = {};
   /** What the test's file or the definition decides. */
   #inherited: GivenOptions;
-  /** Kinds of faults that nobody asked for. The run counts as a test of those that took effect. */
-  #optional: readonly string[] = [];
 
-  constructor(
-    source: TestSource,
-    given: Setting,
-    request: DrawRequest,
-    draws: { pick: LabelledDraw; spread: Spread },
-  ) {
+  constructor(source: TestSource, given: Setting, request: DrawRequest, attempt: number) {
     this.#source = source;
-    this.#seed = request.seed;
     this.#request = request;
-    this.#pick = draws.pick;
-    this.#spread = draws.spread;
+    this.#pick = createDraw(request.seed, attempt, "test");
+    this.#spread = attempt < EVEN_ATTEMPTS ? spreadEvenly(request.seed) : this.#pick;
     this.#options = given;
     this.#inherited = source.options;
   }
@@ -174,30 +161,22 @@ class Draft {
     const faultless = this.#drawWorkload(cluster);
     if (!faultless.ok) return faultless;
     this.#drawLoad(faultless.value);
-    this.#drawFaults(faultless.value);
+    const optional = this.#drawFaults(faultless.value);
 
     const resolved = resolveOnCluster(this.#load(), cluster);
     if (!resolved.ok) return resolved;
     if (!expectsSomething(resolved.value.test)) return { ok: false, problems: [NOTHING_PROMISED] };
 
     const { test } = resolved.value;
-    const nemesis = {
-      ...test.nemesis,
-      ...(this.#optional.length > 0 && { optional: this.#optional }),
-    };
-    return {
-      ok: true,
-      value: {
-        resolved: { ...resolved.value, test: { ...test, nemesis } },
-        setting: this.#options,
-      },
-    };
+    const nemesis = { ...test.nemesis, optional };
+    const complete = optional ? { ...resolved.value, test: { ...test, nemesis } } : resolved.value;
+    return { ok: true, value: { resolved: complete, setting: this.#options } };
   }
 
   #load(more: Setting = {}): TestSource {
     return withOptions(this.#source, {
       ...toOptions({ ...this.#options, ...more }),
-      seed: this.#seed,
+      seed: this.#request.seed,
     });
   }
 
@@ -245,7 +224,7 @@ class Draft {
     );
     this.#choose(isPlaced ? settings : { nodes, ...settings }, pick);
 
-    const cluster = configureCluster(this.#load(), this.#seed, problems);
+    const cluster = configureCluster(this.#load(), this.#request.seed, problems);
     if (cluster === null || problems.length > 0) return null;
     const usual = normalizeOptions(cluster.database.defaults, () => undefined);
     // The timeout of the reference store follows from the delays that were just drawn.
@@ -272,7 +251,7 @@ class Draft {
    * expected.
    */
   #listWorkloads(cluster: ClusterContext): readonly TestSpec[] {
-    const tests = remember(WORKLOADS_OF, this.#source, this.#options, () =>
+    const tests = remember(findCache(this.#source).workloads, this.#options, () =>
       [...WORKLOADS.keys()].flatMap((workload) => {
         const resolved = this.#resolveWithoutFaults(cluster, { workload });
         if (!resolved.ok) return [];
@@ -354,25 +333,24 @@ class Draft {
     });
   }
 
-  get #givenKinds(): string | undefined {
-    return this.#options["nemesis"] ?? this.#inherited["nemesis"]?.toString();
-  }
-
-  /** Chooses the kinds of faults and their parameters. */
-  #drawFaults(resolved: ResolvedTest): void {
-    const given = this.#givenKinds;
+  /**
+   * Chooses the kinds of faults and their parameters. Returns the kinds if nobody has asked for them.
+   * The run then counts as a test of those that took effect.
+   */
+  #drawFaults(resolved: ResolvedTest): readonly string[] | undefined {
+    const given = this.#options["nemesis"] ?? this.#inherited["nemesis"]?.toString();
     const { trials = RANDOM_TRIALS } = this.#options;
     const areFaultsFixed =
       this.#has("faults") || given === "none" || (given === undefined && "trials" in this.#options);
-    if (areFaultsFixed) return;
+    if (areFaultsFixed) return undefined;
 
     const faults = this.#chooseFaults(resolved, given);
     const kinds = faults.map(({ kind }) => kind);
-    if (kinds.length === 0) return;
+    if (kinds.length === 0) return undefined;
 
-    if (given === undefined && kinds.length > 1) this.#optional = kinds;
     this.#options = { ...this.#options, nemesis: kinds.join(","), trials };
     this.#drawFaultParams(faults);
+    return given === undefined && kinds.length > 1 ? kinds : undefined;
   }
 
   /**
@@ -380,7 +358,7 @@ class Draft {
    * hold.
    */
   #chooseFaults(resolved: ResolvedTest, given: string | undefined): readonly ChosenFault[] {
-    const possible = remember(FAULTS_OF, this.#source, this.#subject, () =>
+    const possible = remember(findCache(this.#source).faults, this.#subject, () =>
       listPossibleFaults(resolved),
     );
     if (given !== undefined && given !== "all") {
@@ -398,10 +376,10 @@ class Draft {
   }
 
   #drawFaultParams(faults: readonly ChosenFault[]): void {
-    // A kind with parameters has no scripts, so in most tests such a kind gets none.
-    const keepsScripts = this.#pick("scripts") < SCRIPTED_SHARE;
+    // A kind with parameters has no named trials, so in most tests such a kind gets none.
+    const keepsNamed = this.#pick("scripts") < NAMED_SHARE;
     const params = faults
-      .filter(({ kind }) => !keepsScripts || !PLANNED_KINDS.includes(kind))
+      .filter(({ kind }) => !keepsNamed || !PLANNED_KINDS.includes(kind))
       .flatMap((fault) => Object.entries<readonly string[]>(fault.params));
     for (const [param, words] of params) {
       // The first word is the usual one, such as SIGKILL.
@@ -414,7 +392,7 @@ class Draft {
 
 type ChosenFault = Pick<PossibleFault, "params"> & { readonly kind: string };
 
-const SCRIPTED_SHARE = 0.6;
+const NAMED_SHARE = 0.6;
 
 /** A shorter run would hardly get beyond its first trial. */
 const RUN_MIN_MS = 5000;

@@ -6,16 +6,16 @@
 import { withOptions } from "../../config/options.js";
 import { expectsSomething } from "../../config/possible-faults.js";
 import { resolveTest, withSeed } from "../../config/resolve-test.js";
-import { formatSuiteCommand, loadSuite, type Suite, type SuiteTest } from "../../config/suite.js";
+import { formatSuiteCommand, loadSuite, type Suite } from "../../config/suite.js";
 import type { TestSource } from "../../core/resolved-test.js";
 import { hideInCommand, hideInOptions } from "../../core/secrets.js";
 import { requireValue, UsageError } from "../../core/usage-error.js";
 import { formatLikeCommand } from "../../harness/run-test.js";
-import { duration, type Given, integer, parseValue } from "../../option.js";
+import type { Given } from "../../option.js";
 import { REFERENCE } from "../../reference/reference.js";
 import { findSeedOfPart, readPart, WHOLE } from "../../search/part.js";
 import type { DrawnTests } from "../../search/subjects.js";
-import type { SelectedSuite } from "../ci/select-tests.js";
+import { readSearchFlags, type SelectedSuite } from "../ci/select-tests.js";
 import {
   combineSettings,
   formatArguments,
@@ -35,13 +35,6 @@ export interface CampaignOptions extends Given {
   readonly runs?: string;
   readonly shard?: string;
   readonly seed: string;
-  readonly jobs?: string;
-}
-
-/** A test of a campaign, and how it is varied for a seed. */
-interface VariedTest {
-  readonly test: SuiteTest;
-  readonly vary: DrawnTests["draw"];
 }
 
 /**
@@ -57,11 +50,8 @@ export async function selectCampaign(
 ): Promise<SelectedSuite> {
   const problems: string[] = [];
   const part = readPart(flags.shard, process.env, problems) ?? WHOLE;
-  const seed = parseValue("--seed", flags.seed, integer({ min: 0, max: 2 ** 32 - 1 }), problems);
-  const total = parseValue("--runs", flags.runs, integer({ min: 1, max: 1e9 }), problems);
-  const time = flags.for ?? (total === undefined ? CAMPAIGN_TIME : undefined);
-  const forMs = parseValue("--for", time, duration({ min: 1, max: 30 * 86_400 }, "s"), problems);
-  const jobs = parseValue("--jobs", flags.jobs, integer({ min: 1, max: 256 }), problems) ?? null;
+  const time = flags.for ?? (flags.runs === undefined ? CAMPAIGN_TIME : undefined);
+  const { seed, runs: total, jobs, forMs } = readSearchFlags({ ...flags, for: time }, problems);
   const { axes, fixed } = readAxes(flags, problems);
   if (seed === undefined || problems.length > 0) throw new UsageError("invalid options:", problems);
 
@@ -72,7 +62,7 @@ export async function selectCampaign(
   // Seed number j belongs to part j modulo the number of parts.
   const count = Math.max(1, Math.ceil(((total ?? Infinity) - part.index) / part.count));
   const runs = varied.map(({ test, vary }, index) => {
-    const draw: DrawnTests["draw"] = (number, leftMs) =>
+    const draw = (number: number, leftMs: number) =>
       vary((seed + part.index + number * part.count) % 2 ** 32, leftMs);
     const drawn = { count, draw };
     return { index, test: { ...test, retries: 0 }, seed: findSeedOfPart(seed, part), drawn };
@@ -83,7 +73,7 @@ export async function selectCampaign(
     seed,
     named: runs,
     runs,
-    testsOfPart: runs,
+    count: runs.length,
     repeatsFailed: false,
     jobs,
     forMs: (forMs ?? Infinity) / runs.length,
@@ -96,7 +86,7 @@ export async function selectCampaign(
 }
 
 /** A test that names its trials or faults is repeated as it is. Only its seed changes. */
-const varySuite = ({ file, tests }: Suite): readonly VariedTest[] =>
+const varySuite = ({ file, tests }: Suite) =>
   tests.map((test) => {
     const { loaded, test: spec } = test.resolved;
     const command = formatSuiteCommand({ file, test: test.name });
@@ -126,7 +116,7 @@ async function varySettings(settings: readonly Setting[], fixed: Setting, seed: 
   const complete = (own: Setting): Setting => ({ db: REFERENCE, ...fixed, ...own });
   const databases = await loadDatabases(settings.map(complete));
 
-  return settings.map((own): VariedTest => {
+  return settings.map((own) => {
     const setting = complete(own);
     const source = databases.get(setting["db"]!)!;
     const vary = drawFrom(source, setting);

@@ -99,11 +99,13 @@ function mergeTest(test: SuiteHeader["tests"][number], files: readonly SuiteFile
   const untested = status === "valid" ? lastAttempts.flatMap((one) => one.outline!.untested) : [];
   const { seed = files[0]!.header.seed, tookMs = 0 } =
     maxBy(lastAttempts, (one) => one.tookMs) ?? {};
+  const shown = lastAttempts.find((one) => one.dir === joined.dir);
   const attempt = {
     ...joined,
     ...decided,
     outline: { ...joined.outline, untested },
-    shrunk: lastAttempts.find((one) => one.dir === joined.dir)?.shrunk,
+    story: shown?.story ?? joined.story,
+    shrunkDir: shown?.shrunkDir,
     command: status === "valid" ? lastAttempts[0]!.command : joined.command,
     seed,
     tookMs,

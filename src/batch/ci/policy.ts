@@ -22,12 +22,12 @@ export interface Attempt {
   readonly verdict: Validity;
   readonly outcome: TestOutcome;
   readonly because: string;
-  /** Its defects with their pictures, and the table of its trials, as lines. */
+  /** The stories of all its defects, as lines. */
   readonly details: readonly string[];
-  /** Whether its first violation showed in a walk. */
-  readonly hasStory?: boolean;
-  /** The shortest walk that showed the violation again: its story, and the folder of its run. */
-  readonly shrunk?: { readonly story: readonly string[]; readonly dir: string | null };
+  /** The story of its first defect, as lines; shrunk if there was time. Empty if it has none. */
+  readonly story: readonly string[];
+  /** The folder of the rerun that the story is from, if it was shrunk. */
+  readonly shrunkDir?: string;
   /** The failures that nodes have logged, in a sentence for each cluster that has any. */
   readonly logged: readonly string[];
   /** What the user can do if there is no outline. */
@@ -70,6 +70,7 @@ export function describeFailure(
     command: hideInCommand(command),
     verdict: "unknown",
     details: [],
+    story: [],
     logged: [],
     nextStep,
     tookMs: 0,

@@ -1,19 +1,20 @@
-/** Runs a suite or a campaign, and writes its results and its page. */
+/** Runs the tests of a suite or a campaign one after another, and writes their results and their page. */
 
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 import { isDeepStrictEqual } from "node:util";
 import { formatSuiteCommand, type SuiteTest } from "../../config/suite.js";
 import { completeObserver } from "../../core/observer.js";
 import { requireResourcesOfAll } from "../../harness/requirements.js";
 import { PAGE_FILES } from "../../report/page-summary.js";
+import { withRunner } from "../runner.js";
 import { describeFailure, judgeSuite, type TestResult } from "./policy.js";
-import { type RunTestsOptions, runTests, type SelectedTest } from "./run-tests.js";
+import { runTest, type TestControls } from "./run-test.js";
 import { listTrials, type SelectedSuite } from "./select-tests.js";
 import { writeSuitePage } from "./suite-page.js";
 import { openSuiteResults } from "./suite-results.js";
 
 /** What a suite has come to, were it to end now. */
-export interface SuiteState {
+interface SuiteState {
   /** The results so far, and a failure for each test that has not ended. */
   readonly results: readonly TestResult[];
   /** The trials that have not ended, each after the name of its test. */
@@ -21,97 +22,86 @@ export interface SuiteState {
 }
 
 /** Follows the tests of a suite, where an observer follows a single run. */
-export interface SuiteDisplay {
-  readonly observer?: Partial<RunTestsOptions["observer"]>;
-  readonly onProgress?: RunTestsOptions["onProgress"];
+export interface SuiteDisplay
+  extends Pick<TestControls, "onAttempt" | "onProgress" | "onShrinking"> {
+  readonly onResult?: (result: TestResult) => void;
   readonly onChange?: (state: SuiteState) => void;
-}
-
-interface SuiteControls
-  extends SuiteDisplay,
-    Pick<RunTestsOptions, "out" | "signal" | "failFast" | "runObserver"> {
-  readonly warn: (text: string) => void;
 }
 
 export type EndedSuite = Awaited<ReturnType<typeof runSelectedSuite>>;
 
 const INTERRUPTED = "kvtest was interrupted before this test ended";
 
-/** @throws UsageError if the machine cannot run a test, or a test turns out to have a mistake */
-export async function runSelectedSuite(selected: SelectedSuite, controls: SuiteControls) {
-  const { suite, seed, jobs, forMs, campaign } = selected;
-  const { out, signal, observer = {} } = controls;
+/**
+ * Returns the completed results when the signal is aborted, or after a failure with `failFast`.
+ * @throws UsageError if the machine cannot run a test, or a test turns out to have a mistake
+ */
+export async function runSelectedSuite(
+  selected: SelectedSuite,
+  controls: TestControls & SuiteDisplay,
+) {
+  const { suite, seed, campaign } = selected;
+  const { out, signal } = controls;
   const { file } = suite;
-  const command = (test: SuiteTest, testSeed: number): string =>
-    campaign ?? `${formatSuiteCommand({ file, test: test.name })} --seed ${testSeed}`;
+  const formatCommand = ({ name }: SuiteTest, testSeed: number): string =>
+    campaign ?? `${formatSuiteCommand({ file, test: name })} --seed ${testSeed}`;
 
-  const runs = [...selected.runs];
-  const ended: TestResult[] = [];
-  // The runs end in their order, so those after the last result are unfinished.
-  const listUnfinished = (): readonly SelectedTest[] => runs.slice(ended.length);
-  // The trials that have not ended, by the place of their test in `runs`.
-  const remaining = runs.map(({ test }) => listTrials(test));
+  const results: TestResult[] = [];
+  // The runs that have no result yet, each with the trials that it still lacks.
+  let open = selected.runs.map((run) => ({ ...run, trials: listTrials(run.test) }));
   const describeState = (): SuiteState => ({
     results: [
-      ...ended,
-      ...listUnfinished().map((run) =>
-        describeFailure(INTERRUPTED, run.test.name, command(run.test, run.seed)),
+      ...results,
+      ...open.map((run) =>
+        describeFailure(INTERRUPTED, run.test.name, formatCommand(run.test, run.seed)),
       ),
     ],
-    remainingTrials: runs.flatMap(({ test }, i) =>
-      remaining[i]!.map((trial) => `${test.name}: ${trial}`),
+    remainingTrials: open.flatMap(({ test, trials }) =>
+      trials.map((one) => `${test.name}: ${one}`),
     ),
   });
 
-  // A test asks for several runs so that its defect shows once. More would only repeat its story.
-  const dropFurtherRuns = ({ index }: TestResult): void => {
-    const count = runs.slice(ended.length).filter((run) => run.index === index).length;
-    runs.splice(ended.length, count);
-    remaining.splice(ended.length, count);
-  };
-
-  const { note } = completeObserver(controls.runObserver);
-  await requireResourcesOfAll([...new Set(runs.map(({ test }) => test.resolved))], note);
+  const observer = completeObserver(controls.observer);
+  await requireResourcesOfAll([...new Set(open.map(({ test }) => test.resolved))], observer.note);
   const { dir, header, earlier, append } = openSuiteResults(out, campaign ? "campaign" : "suite", {
     ...selected,
     file,
     tests: selected.named.map(({ index, test }) => ({ ...test, index })),
   });
-  if (earlier !== null) note(`continuing the results in ${dir}`);
+  if (earlier !== null) observer.note(`continuing the results in ${dir}`);
 
-  const results = await runTests({
-    ...controls,
-    tests: runs,
-    file,
-    isCampaign: campaign !== undefined,
-    earlier,
-    append,
-    jobs,
-    forMs,
-    command,
-    dir,
-    onProgress(progress) {
-      controls.onProgress?.(progress);
-      // A trial that was cut short has ended too, but has not tested what it should.
-      if (signal.aborted) return;
-      if (isDeepStrictEqual(remaining[ended.length], progress.missing)) return;
-      remaining[ended.length] = progress.missing;
+  await withRunner({ label: resolve(file), signal, output: "inherit" }, async (runner) => {
+    for (let [run] = open; run !== undefined && !signal.aborted; [run] = open) {
+      const current = run;
       controls.onChange?.(describeState());
-    },
-    observer: {
-      ...observer,
-      begin(test, index, attempt) {
-        controls.onChange?.(describeState());
-        observer.begin?.(test, index, attempt);
-      },
-      end(result) {
-        if (!signal.aborted) remaining[ended.length] = [];
-        ended.push(result);
-        if (result.outcome === "fail" && !selected.repeatsFailed) dropFurtherRuns(result);
-        observer.end?.(result);
-        controls.onChange?.(describeState());
-      },
-    },
+      const result =
+        earlier?.results[results.length] ??
+        (await runTest(run, {
+          ...controls,
+          selected,
+          runner,
+          dir,
+          append,
+          formatCommand,
+          // Only the first test that has not ended can have records.
+          earlier: results.length === earlier?.results.length ? earlier : null,
+          onProgress(progress) {
+            controls.onProgress?.(progress);
+            // A trial that was cut short has ended too, but has not tested what it should.
+            if (signal.aborted || isDeepStrictEqual(current.trials, progress.missing)) return;
+            current.trials = progress.missing;
+            controls.onChange?.(describeState());
+          },
+        }));
+      if (result === null) return;
+
+      // A test asks for several runs so that its defect shows once. More would only repeat its story.
+      const isSettled = result.outcome === "fail" && !selected.repeatsFailed;
+      open = open.slice(1).filter(({ index }) => !isSettled || index !== result.index);
+      results.push(result);
+      controls.onResult?.(result);
+      if (controls.failFast && result.outcome === "fail") return;
+    }
   });
 
   const interrupted = signal.aborted;
@@ -127,11 +117,9 @@ export async function runSelectedSuite(selected: SelectedSuite, controls: SuiteC
     finished,
     results,
     interrupted,
-    page: writeSuitePage(join(dir, PAGE_FILES.suite), finished, { warning: controls.warn }),
-    skipped: selected.testsOfPart.filter(
-      ({ index }) => !results.some((result) => result.index === index),
-    ).length,
-    unfinished: listUnfinished().map(({ test }) => test.name),
+    page: writeSuitePage(join(dir, PAGE_FILES.suite), finished, observer),
+    skipped: selected.count - new Set(results.map(({ index }) => index)).size,
+    unfinished: open.map(({ test }) => test.name),
     state: describeState(),
   };
 }

@@ -5,10 +5,9 @@ import { createPlan } from "../../config/choose-plan.js";
 import { listSubjects, narrowSearch, narrowTest } from "../../config/further-tests.js";
 import { loadSuite, type Suite, type SuiteTest } from "../../config/suite.js";
 import { UsageError } from "../../core/usage-error.js";
-import { duration, integer, parseValue } from "../../option.js";
+import { duration, type Given, integer, parseValue } from "../../option.js";
 import { findSeedOfPart, type Part, readWantedPart, WHOLE } from "../../search/part.js";
-import { joinShares } from "../../search/subjects.js";
-import type { SelectedTest } from "./run-tests.js";
+import { type DrawnTests, joinShares } from "../../search/subjects.js";
 import { findUnfinished } from "./suite-results.js";
 
 /** The options of `kvtest ci` that say what runs. They have not been validated. */
@@ -25,6 +24,16 @@ export interface SelectionOptions {
 /** How long each search draws trials by default. */
 export const WALKING_TIME = "1m";
 
+export interface SelectedTest {
+  /** The index of the test in the suite. */
+  readonly index: number;
+  readonly test: SuiteTest;
+  /** The seed of the first attempt. */
+  readonly seed: number;
+  /** In a campaign, the tests that are drawn besides. */
+  readonly drawn?: DrawnTests;
+}
+
 /** What a suite or a campaign runs. */
 export interface SelectedSuite {
   readonly suite: Suite;
@@ -33,8 +42,8 @@ export interface SelectedSuite {
   readonly named: readonly SelectedTest[];
   /** Those of them that this part runs, each as often as it is to run. */
   readonly runs: readonly SelectedTest[];
-  /** The tests that this part would run if all were selected. */
-  readonly testsOfPart: readonly SelectedTest[];
+  /** How many tests this part would run if all were selected. */
+  readonly count: number;
   /** Whether a test that has failed still gets its further runs. */
   readonly repeatsFailed: boolean;
   readonly jobs: number | null;
@@ -56,9 +65,18 @@ export async function selectSuite(
   path: string | undefined,
   flags: SelectionOptions,
 ): Promise<SelectedSuite> {
-  const { repeat, part, jobs, forMs } = parseSelection(flags);
+  const problems: string[] = [];
+  const {
+    runs: repeat = 1,
+    jobs,
+    forMs = 0,
+    ...given
+  } = readSearchFlags({ ...flags, for: flags.for ?? WALKING_TIME }, problems);
+  const part = readWantedPart(flags.shard, problems);
+  if (problems.length > 0) throw new UsageError("invalid options:", problems);
+
   const unfinished = part && findUnfinished(flags.out ?? "runs", "suite", part);
-  const seed = parseSeed(flags.seed ?? unfinished?.header.seed);
+  const seed = given.seed ?? unfinished?.header.seed ?? randomInt(2 ** 32);
   const suite = await loadSuite(path, seed);
 
   const allTests = suite.tests.map((test, index) => ({
@@ -66,7 +84,7 @@ export async function selectSuite(
     test,
     seed: test.resolved.test.seed,
   }));
-  const named = withFlags(selectTests(allTests, flags.only), flags);
+  const named = withFlags(selectTests(allTests, flags.only), given.seed, flags.only);
   if (named.length === 0) {
     const names = suite.tests.flatMap((test) => [test.name, ...listTrials(test)]).join(", ");
     throw new UsageError("no test selected:", [
@@ -80,25 +98,25 @@ export async function selectSuite(
     ]);
   }
 
-  const runs = tests.flatMap((test) =>
-    Array.from({ length: repeat * test.test.runs }, (_, repetition) =>
-      withSeedOfRepetition(test, repetition),
-    ),
+  const runs = tests.flatMap((selected) =>
+    Array.from({ length: repeat * selected.test.runs }, (_, repetition) => {
+      // Repetitions use other seeds, unless the suite sets the seed.
+      const distance = selected.test.isSeeded ? 0 : repetition * SEEDS_PER_REPETITION;
+      return { ...selected, seed: (selected.seed + distance) % 2 ** 32 };
+    }),
   );
 
-  const testsOfPart = selectPart(allTests, part ?? WHOLE);
-  const options = ["--for", `${forMs}ms`, "--runs", String(repeat)];
   return {
     suite,
     seed,
     named,
     runs,
-    testsOfPart,
+    count: selectPart(allTests, part ?? WHOLE).length,
     repeatsFailed: repeat > 1,
     jobs,
     forMs,
     part,
-    options,
+    options: [`--for ${forMs}ms --runs ${repeat}`],
   };
 }
 
@@ -150,22 +168,15 @@ export function listTrials({ resolved }: SuiteTest): readonly string[] {
  */
 function withFlags(
   tests: readonly SelectedTest[],
-  { seed, only }: SelectionOptions,
+  seed?: number,
+  only?: string,
 ): readonly SelectedTest[] {
   if (seed === undefined || only === undefined || tests.length !== 1) return tests;
 
   const { index, test } = tests[0]!;
   const retries = only === test.name ? 0 : test.retries;
-  return [{ index, seed: parseSeed(seed), test: { ...test, retries } }];
+  return [{ index, seed, test: { ...test, retries } }];
 }
-
-/** Repetitions use other seeds, unless the suite sets the seed. */
-const withSeedOfRepetition = (indexed: SelectedTest, repetition: number): SelectedTest => {
-  const { test } = indexed;
-  if (repetition === 0 || test.isSeeded) return indexed;
-  const seed = (indexed.seed + repetition * SEEDS_PER_REPETITION) % 2 ** 32;
-  return { ...indexed, seed };
-};
 
 /**
  * The distance between the seeds of two repetitions. It exceeds the retries of any test, so that no
@@ -173,28 +184,14 @@ const withSeedOfRepetition = (indexed: SelectedTest, repetition: number): Select
  */
 const SEEDS_PER_REPETITION = 101;
 
-function parseSelection(flags: SelectionOptions) {
-  const problems: string[] = [];
-  const selection = {
-    repeat: parseValue("--runs", flags.runs, integer({ min: 1, max: 1000 }), problems) ?? 1,
-    part: readWantedPart(flags.shard, problems),
-    forMs:
-      parseValue(
-        "--for",
-        flags.for ?? WALKING_TIME,
-        duration({ min: 0, max: 86_400 }, "s"),
-        problems,
-      ) ?? 0,
-    jobs: parseValue("--jobs", flags.jobs, integer({ min: 1, max: 64 }), problems) ?? null,
+/** Reads the options that suites, campaigns and sweeps have in common, and adds their `problems`. */
+export function readSearchFlags(flags: Given, problems: string[]) {
+  const readInteger = (name: string, min: number, max: number) =>
+    parseValue(`--${name}`, flags[name], integer({ min, max }), problems);
+  return {
+    seed: readInteger("seed", 0, 2 ** 32 - 1),
+    runs: readInteger("runs", 1, 1_000_000),
+    jobs: readInteger("jobs", 1, 256) ?? null,
+    forMs: parseValue("--for", flags["for"], duration({ min: 0, max: 30 * 86_400 }, "s"), problems),
   };
-  if (problems.length > 0) throw new UsageError("invalid options:", problems);
-  return selection;
-}
-
-function parseSeed(text: SelectionOptions["seed"]): number {
-  const seed = text === undefined ? randomInt(2 ** 32) : Number(text);
-  if (Number.isInteger(seed) && seed >= 0 && seed < 2 ** 32 && text !== "") return seed;
-  throw new UsageError("cannot run this suite:", [
-    `--seed ${text}: expected an integer from 0 to ${2 ** 32 - 1}`,
-  ]);
 }

@@ -1,14 +1,30 @@
 /**
  * The `results.jsonl` of a suite, a campaign, a sweep or reruns: a header, the records of its searches, and the result
  * of each test. A part that was killed continues from its file, and the files of all parts are merged.
+ *
+ * The file is only appended to, so a process that was killed loses one line at most. Each line has a
+ * checksum that covers the one before, so a line that was changed or lost is noticed.
  */
 
-import { existsSync, lstatSync, readdirSync, statSync } from "node:fs";
+import { createHash } from "node:crypto";
+import {
+  appendFileSync,
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  truncateSync,
+} from "node:fs";
 import { dirname, join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { escapeRegExp, pick } from "es-toolkit";
+import { pick } from "es-toolkit";
 import * as z from "zod";
+import { parseJson } from "../../../checker/base/json.js";
+import { readInput } from "../../core/inputs.js";
 import type { ResolvedTest } from "../../core/resolved-test.js";
+import { hideInOptions } from "../../core/secrets.js";
 import { readVersionOfKvtest } from "../../core/version.js";
 import { createDirectory, formatRunId } from "../../directory/create-run.js";
 import { PARTS_MAX, type Part, WHOLE } from "../../search/part.js";
@@ -18,7 +34,6 @@ import {
   readProgramState,
 } from "../../search/program-state.js";
 import { RESULTS_FILE, type SearchRecord } from "../../search/records.js";
-import { openResults, readResults } from "../../search/results-file.js";
 import type { RerunRecord } from "../shrink/reruns.js";
 import type { TestResult } from "./policy.js";
 
@@ -62,36 +77,22 @@ type Line =
   | (RerunRecord & { readonly kind: "rerun" })
   | { readonly kind: "end" };
 
-export interface SuiteFile {
-  readonly header: SuiteHeader;
-  readonly dir: string;
-  readonly records: readonly TestRecord[];
-  /** Those of the records that follow the last result, and so belong to a test that has not ended. */
-  readonly open: readonly TestRecord[];
-  readonly reruns: readonly RerunRecord[];
-  readonly results: readonly TestResult[];
-  readonly isFinished: boolean;
-  /** The number of the first line that is not as it was written, or follows a lost one. */
-  readonly damaged: number | null;
-}
+export type SuiteFile = NonNullable<ReturnType<typeof readSuiteFile>>;
 
 /**
  * Reads the results in a folder. Returns null if they have no header. The checksums show that kvtest
  * has written the other lines, so those are not validated field by field.
  */
-export function readSuiteFile(dir: string): SuiteFile | null {
-  const read = readResults(join(dir, RESULTS_FILE), z.looseObject({ kind: z.string() }));
+export function readSuiteFile(dir: string) {
+  const read = readResults(join(dir, RESULTS_FILE));
   const header = headerSchema.safeParse(read.lines[0]).data;
   if (header === undefined) return null;
 
-  // The folder may have been moved, with the runs beside it. Its texts must not control a terminal.
-  const oldPaths = new RegExp(
-    `${escapeRegExp(header.dir)}|${escapeRegExp(dirname(header.dir))}(?=/\\d{8}T)`,
-    "g",
-  );
-  const move = (path: string): string => (path === header.dir ? dir : dirname(dir));
+  // The folder may have been moved. Its texts must not control a terminal.
   const revise = (_: string, value: unknown): unknown =>
-    typeof value === "string" ? value.replace(oldPaths, move).replace(CONTROLS, "") : value;
+    typeof value === "string"
+      ? value.replaceAll(header.dir, () => dir).replace(CONTROLS, "")
+      : value;
   const whole = read.lines.filter((line) => line !== undefined);
   const lines = JSON.parse(JSON.stringify(whole), revise) as readonly Line[];
   const isRecord = (line: Line): line is TestRecord => ["trial", "cluster"].includes(line.kind);
@@ -100,10 +101,12 @@ export function readSuiteFile(dir: string): SuiteFile | null {
     header,
     dir,
     records: lines.filter(isRecord),
+    /** The records that follow the last result, and so belong to a test that has not ended. */
     open: lines.slice(lines.findLastIndex(({ kind }) => kind === "result") + 1).filter(isRecord),
     reruns: lines.filter((line) => line.kind === "rerun"),
     results: lines.flatMap((line) => (line.kind === "result" ? line.result : [])),
     isFinished: !read.isTorn && lines.at(-1)!.kind === "end",
+    /** The number of the first line that is not as it was written, or follows a lost one. */
     damaged: read.lines.indexOf(undefined) + 1 || null,
   };
 }
@@ -159,7 +162,7 @@ export function openSuiteResults(out: string, name: string, planned: Planned) {
   const found = part && findUnfinished(out, name, part);
   const isSame = found?.header.seed === seed && findDifference(found.header, wanted) === null;
   const earlier = isSame ? found : null;
-  const id = formatRunId(startedAt, [nameFolder(name, part ?? WHOLE)]);
+  const id = `${formatRunId(startedAt)}-${nameFolder(name, part ?? WHOLE)}`;
   const dir = earlier?.dir ?? join(out, createDirectory(out, id));
   const header = earlier?.header ?? { ...wanted, dir };
 
@@ -197,4 +200,47 @@ export function findDifference(a: SuiteHeader, b: SuiteHeader): string | null {
     differ("tests", listNames(a), listNames(b)) ??
     (a.program && b.program ? compareProgramStates(a.program, b.program) : null)
   );
+}
+
+/**
+ * Returns a function that appends a line. Half a line, as a killed process may have left, is
+ * removed first.
+ */
+function openResults(file: string): (line: object) => void {
+  mkdirSync(dirname(file), { recursive: true });
+  const bytes = existsSync(file) ? readFileSync(file) : Buffer.alloc(0);
+  const length = bytes.lastIndexOf("\n") + 1;
+  if (length < bytes.length) truncateSync(file, length);
+
+  // The next checksum continues from that of the last whole line.
+  let { sum } = splitLine(bytes.toString("utf8", 0, length).split("\n").at(-2) ?? "");
+
+  return (line) => {
+    const json = JSON.stringify(hideInOptions(line));
+    sum = checksum(sum, json);
+    appendFileSync(file, `${json.slice(0, -1)},"sum":"${sum}"}\n`);
+  };
+}
+
+/**
+ * Reads the lines of a results file. A line is undefined if it is not as it was written, or follows
+ * a lost one. `isTorn` says whether half a line follows the last one.
+ */
+function readResults(file: string) {
+  const texts = readInput(file).split("\n");
+  const isTorn = texts.pop() !== "";
+  const split = texts.map(splitLine);
+  const lines = split.map(({ json, sum }, i) =>
+    sum === checksum(split[i - 1]?.sum ?? "", json) ? parseJson(json) : undefined,
+  );
+  return { lines, isTorn };
+}
+
+const checksum = (previous: string, json: string): string =>
+  createHash("sha256").update(previous).update(json).digest("hex").slice(0, 16);
+
+/** Takes the checksum out of a line. It is empty if the line has none. */
+function splitLine(text: string): { readonly json: string; readonly sum: string } {
+  const [, start, sum = ""] = /^(.*),"sum":"(\w+)"}\r?$/s.exec(text) ?? [];
+  return { json: start === undefined ? text : `${start}}`, sum };
 }

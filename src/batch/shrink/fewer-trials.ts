@@ -1,49 +1,35 @@
 /** Proposes series of trials that are smaller than one which has shown a violation. Pure. */
 
-import { sum } from "es-toolkit";
+import { sumBy } from "es-toolkit";
 import { subarray } from "fast-check";
 import { mayFailOver } from "../../../checker/run/run-record.js";
 import { findStatedFailover } from "../../core/database.js";
-import type { Action, Trial } from "../../core/trial.js";
+import { listFaults, type Trial } from "../../core/trial.js";
 import type { PlanInput } from "../../plan/cast.js";
-import { buildWalk, changesVersion, findStep, readWalk } from "../../plan/walk.js";
-import type { Step, Walk } from "../../plan/walk-text.js";
-import { createNumbering } from "../../plan/written-plan.js";
+import { changesVersion, changeWalks, findStep, readWalk } from "../../plan/walk.js";
+import type { Step } from "../../plan/walk-text.js";
 
 /** The trials of one rerun. */
 export type Series = readonly Trial[];
 
-/** A step of a walk, or actions of a script that need none of its other actions. */
-interface Episode {
+/** What can be left out of a series: a step of a walk, a fault of another trial, or a trial without any. */
+interface Part {
   readonly trial: Trial;
-  /** The position of the step in the walk, or those of the actions in the script. */
-  readonly positions: readonly number[];
+  /** The position of the step, or the id of the fault. */
+  readonly place?: number | string;
 }
 
 /** Each proposal takes several reruns, so a list has at most so many. */
 const PROPOSALS_MAX = 12;
 
-const SIMPLIFICATIONS: readonly ((step: Step) => Step)[] = [
-  (step) => ({ ...step, restarts: [] }),
-  (step) => ({ ...step, action: undefined }),
-  (step) => ({ ...step, latency: 0 }),
-  (step) => ({ ...step, reads: 0 }),
-  (step) => ({ ...step, absentWrites: Math.min(1, step.absentWrites) }),
+/** What a step can do without, apart from its fault. */
+const SIMPLIFICATIONS: readonly Partial<Step>[] = [
+  { restarts: [], action: undefined },
+  { latency: 0, reads: 0 },
+  { absentWrites: 0 },
+  { absentWrites: 1 },
+  { way: "up", lagMs: undefined },
 ];
-
-/** Changes each walk of a series, and leaves its scripts as they are. */
-export const changeWalks = (
-  series: Series,
-  input: PlanInput,
-  change: (walk: Walk, trial: Trial) => Partial<Walk>,
-): Series =>
-  series.map((trial, i) => {
-    const walk = readWalk(trial, input);
-    if (walk === null) return trial;
-
-    const changed = buildWalk(input, { ...walk, ...change(walk, trial) });
-    return createNumbering(`w${i + 1}f`)({ ...trial, ...changed });
-  });
 
 /**
  * A walk mostly needs a certain node to lead, and its steps cost little beside the start of a
@@ -57,106 +43,89 @@ export function giveEachNodeTurn(series: Series, input: PlanInput): Series {
   }));
 }
 
-/** Splits walks into steps, and scripts wherever they wait for a recovery from their faults. */
-export const listEpisodes = (series: Series, input: PlanInput): readonly Episode[] =>
+const listParts = (series: Series, input: PlanInput): Part[] =>
   series.flatMap((trial) => {
-    const steps = readWalk(trial, input)?.steps.map((_, i) => [i]);
-    return (steps ?? splitAtRecoveries(trial.actions)).map((positions) => ({ trial, positions }));
+    const steps = readWalk(trial, input)?.steps.keys();
+    const places = steps ? [...steps] : listFaults([trial]).map(({ id }) => id);
+    return places.length > 0 ? places.map((place) => ({ trial, place })) : { trial };
   });
 
-function splitAtRecoveries(actions: readonly Action[]): readonly (readonly number[])[] {
-  const parts: number[][] = [[]];
-  for (const [i, action] of actions.entries()) {
-    const isRecovery = action.kind === "await-recovery";
-    if (isRecovery && parts.at(-1)!.some((k) => actions[k]!.kind === "inject")) parts.push([]);
-    parts.at(-1)!.push(i);
-  }
-  return parts;
+/** The series that has only these parts. Without any, it is the last trial without its faults. */
+function keepParts(parts: readonly Part[], series: Series, input: PlanInput): Series {
+  const has = (trial: Trial, place: Part["place"]): boolean =>
+    parts.some((part) => part.trial === trial && part.place === place);
+  const trials =
+    parts.length > 0 ? [...new Set(parts.map(({ trial }) => trial))] : series.slice(-1);
+
+  const fewer = trials.map((trial) => {
+    const actions = trial.actions.filter((one) => one.kind !== "inject" || has(trial, one.id));
+    return trial.lines ? trial : { ...trial, actions };
+  });
+  return changeWalks(fewer, input, ({ steps }, trial) => ({
+    steps: parts.length > 0 ? steps.filter((_, i) => has(trial, i)) : steps.slice(-1),
+  }));
 }
 
-function joinEpisodes(episodes: readonly Episode[], input: PlanInput): Series {
-  const keep = <Part>(parts: readonly Part[], trial: Trial): readonly Part[] =>
-    parts.filter((_, i) =>
-      episodes.some((one) => one.trial === trial && one.positions.includes(i)),
-    );
-
-  const series = [...new Set(episodes.map(({ trial }) => trial))].map((trial) =>
-    readWalk(trial, input) ? trial : { ...trial, actions: keep(trial.actions, trial) },
-  );
-  return changeWalks(series, input, ({ steps }, trial) => ({ steps: keep(steps, trial) }));
-}
-
-/** How large a series is. A request that is repeated until it succeeds counts once. */
-export function measureSeries(series: Series, input: PlanInput) {
-  const actions = series.flatMap((trial) => trial.actions);
-  const requests = actions.map((one) =>
-    one.kind === "send" || one.kind === "repeat" ? (one.count ?? 1) : 0,
-  );
-  return {
-    steps: listEpisodes(series, input).length,
-    requests: sum(requests),
-    actions: actions.length,
-  };
-}
+/** How large a series is, the most important figure first. A request that is repeated until it succeeds counts once. */
+export const measureSeries = (series: Series, input: PlanInput) => ({
+  steps: listParts(series, input).length,
+  faults: listFaults(series).length,
+  requests: sumBy(
+    series.flatMap(({ actions }) => actions),
+    (one) => (one.kind === "send" || one.kind === "repeat" ? (one.count ?? 1) : 0),
+  ),
+});
 
 /**
- * The parts of a series that are the likeliest to be enough: the steps around the counterexample,
- * or else the last episode and the halves of the last walk. That walk alone is among them too.
- * `lastFaults` are those of a `FoundViolation`.
+ * The parts of a series that are the likeliest to be enough: the steps around the counterexample, and
+ * the last trial. `lastFaults` has the id of the last fault before each operation of the counterexample.
  */
 export function proposeLikely(
   series: Series,
   input: PlanInput,
   lastFaults: readonly string[] = [],
 ): readonly Series[] {
-  const episodes = listEpisodes(series, input);
-  const inProof = lastFaults.flatMap((idWithTurn) => {
-    const id = idWithTurn.split("/").at(-1);
-    const index = episodes.findIndex(({ trial, positions }) => {
-      const position = trial.actions.findIndex((one) => one.kind === "inject" && one.id === id);
-      return trial.isWalk && position >= 0 && findStep(trial, position) === positions[0];
-    });
-    return index < 0 ? [] : index;
+  const parts = listParts(series, input);
+  const inProof = parts.flatMap(({ trial, place }, index) => {
+    const isMeant = trial.actions.some(
+      (one, i) =>
+        one.kind === "inject" &&
+        lastFaults.includes(one.id) &&
+        place === (trial.lines ? findStep(trial, i) : one.id),
+    );
+    return isMeant ? index : [];
   });
-  const lastWalk = episodes.filter(({ trial }) => trial === series.at(-1) && trial.isWalk);
-  const half = Math.ceil(lastWalk.length / 2);
-  const guesses = [episodes.slice(-1), lastWalk.slice(0, half), lastWalk.slice(half)];
 
   // A write is mostly lost soon after it was made, and a read mostly goes wrong for a recent cause.
-  const windows = [...new Set([Math.min(...inProof), Math.max(...inProof)])].flatMap((index) => [
-    episodes.slice(Math.max(0, index - 1), index + 3),
-    episodes.slice(Math.max(0, index - 2), index + 1),
+  const [from = 0, to = parts.length - 1] = [inProof[0], inProof.at(-1)];
+  const windows = [from, to].flatMap((index) => [
+    parts.slice(Math.max(0, index - 1), index + 3),
+    parts.slice(Math.max(0, index - 2), index + 1),
   ]);
-  return [...(inProof.length > 0 ? windows : guesses), lastWalk]
-    .filter(({ length }) => length > 0 && length < episodes.length)
-    .map((part) => joinEpisodes(part, input));
-}
-
-/** What fast-check shrinks a series to: one group with fewer steps, and one with simpler steps. */
-export function proposeSmaller(series: Series, input: PlanInput): readonly (readonly Series[])[] {
-  const shorter = shrinkList(listEpisodes(series, input))
-    .filter((episodes) => episodes.length > 0)
-    .map((episodes) => joinEpisodes(episodes, input));
-
-  const simpler = shrinkList(SIMPLIFICATIONS).map((unused) => {
-    const used = SIMPLIFICATIONS.filter((one) => !unused.includes(one));
-    return changeWalks(series, input, ({ steps }) => ({
-      steps: steps.map((step) => used.reduce((simple, simplify) => simplify(simple), step)),
-    }));
-  });
-
-  // Often one step needs its writes to the absent nodes, and the others do not.
-  const quieter = listEpisodes(series.slice(-1), input).map((_, quiet) =>
-    changeWalks(series, input, ({ steps }) => ({
-      steps: steps.map((step, i) => (i === quiet ? { ...step, absentWrites: 0 } : step)),
-    })),
+  const last = parts.filter(({ trial }) => trial === series.at(-1));
+  return [...windows, parts.slice(Math.max(0, from - 1), to + 1), last].map((some) =>
+    keepParts(some, series, input),
   );
-  return [shorter, [...simpler, ...quieter]];
 }
 
-/** Of a long list, the result has an even sample of the shorter ones. */
-function shrinkList<Item>(items: readonly Item[]): readonly (readonly Item[])[] {
-  const shrunk = [...subarray([...items]).shrink([...items], undefined)];
+/** One group with the fewer steps that fast-check shrinks a series to, and one with simpler steps. */
+export function proposeSmaller(series: Series, input: PlanInput): readonly (readonly Series[])[] {
+  const parts = listParts(series, input);
+  const shrunk = [...subarray(parts).shrink(parts, undefined)];
+  // Of a long list, an even sample is enough.
   const distance = Math.ceil(shrunk.length / PROPOSALS_MAX);
-  return shrunk.filter((_, i) => i % distance === 0).map(({ value }) => value);
+  const shorter = shrunk
+    .filter((_, i) => i % distance === 0)
+    .map(({ value }) => keepParts(value, series, input));
+
+  const simpler = SIMPLIFICATIONS.flatMap((simple) =>
+    parts.map(({ trial: own, place }) =>
+      changeWalks(series, input, ({ steps }, trial) => ({
+        steps: steps.map((step, i) =>
+          trial === own && i === place ? { ...step, ...simple } : step,
+        ),
+      })),
+    ),
+  );
+  return [shorter, simpler];
 }

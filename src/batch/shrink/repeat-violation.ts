@@ -1,238 +1,176 @@
 /**
  * Repeats the trials in which a run found a violation, with the code as it is now. This is the work
  * behind `kvtest run --like`, which a gate begins in the time that it has left.
- * reruns.ts decides how many reruns are made.
  */
 
+import { rmSync } from "node:fs";
 import { join } from "node:path";
-import { errorMessage, formatCount, formatDuration } from "../../../checker/base/text.js";
+import { errorMessage } from "../../../checker/base/text.js";
 import type { CheckerName } from "../../../checker/checker-names.js";
-import { judgeHistory } from "../../../checker/judge.js";
-import { type Failover, readRunRecord } from "../../../checker/run/run-record.js";
-import { createJudgeOptions } from "../../check/judge-options.js";
+import type { History } from "../../../checker/history/operation.js";
+import { listTrials, readRunRecord } from "../../../checker/run/run-record.js";
+import { listSituationsByTrial, SITUATION_IDS } from "../../../checker/run/situations.js";
+import { listFaultNames } from "../../config/choose-plan.js";
 import { withOptions } from "../../config/options.js";
-import type { RunObserver } from "../../core/observer.js";
+import type { Measurements, RunObserver } from "../../core/observer.js";
 import type { ResolvedTest } from "../../core/resolved-test.js";
 import type { TestSpec } from "../../core/test-spec.js";
-import { estimateDuration, hasLoad, listFaults, type Trial } from "../../core/trial.js";
+import {
+  estimateDuration,
+  hasLoad,
+  listFaults,
+  type PickTrial,
+  type Trial,
+  type TrialReport,
+} from "../../core/trial.js";
 import { UsageError } from "../../core/usage-error.js";
+import { formatReruns } from "../../diagnosis/diagnosis-text.js";
 import { writeJson } from "../../directory/create-run.js";
 import { RUN_FILES } from "../../directory/files.js";
-import { type MeasuredRate, readRate, readTrials } from "../../directory/run-directory.js";
-import { updateIndex } from "../../directory/update-index.js";
+import { readHistoryFile } from "../../directory/history-file.js";
+import { LogContrast } from "../../directory/log-contrast.js";
+import {
+  findHistory,
+  readFailures,
+  readTrials,
+  readViolation,
+} from "../../directory/run-directory.js";
+import { describeRunError } from "../../harness/worker.js";
 import { USUAL_LOAD } from "../../plan/cast.js";
-import { readWalk } from "../../plan/walk.js";
-import type { JudgedHistory } from "../../run/result.js";
-import { readRun } from "../evaluations.js";
+import { addSlowWalks, listTurns } from "../../plan/walk.js";
+import type { FinishedRun } from "../../run/result.js";
+import { type PoolOptions, runPool, type Slot } from "../../search/pool.js";
+import { FINDING_COLUMNS, summarizeRun } from "../../search/summary.js";
 import { limitJobs, type Runner, withRunner } from "../runner.js";
-import { arrangeCircumstances } from "./circumstances.js";
-import { measureSeries } from "./fewer-trials.js";
-import { createRerunLoop, isAlike, type Rerun, removeFolders } from "./repeat-test.js";
-import { makeReruns, type RerunsInput, type RerunsResult, type Shortest } from "./reruns.js";
-import { type FoundViolation, formatFound, summarizeOutcome } from "./run-outcome.js";
-import { planMeasurement, stretchWalks } from "./stretch-walks.js";
+import type { Series } from "./fewer-trials.js";
+import { makeReruns, type Rerun, type RerunQueue, type RerunsInput } from "./reruns.js";
 
-export interface RepetitionOptions
-  extends Pick<RerunsInput, "onProgress" | "earlier" | "onRecord"> {
-  /** The folder of the invalid run. The measured rate is saved there. */
+interface RepetitionOptions
+  extends Pick<RerunsInput, "onProgress" | "earlier" | "onRecord" | "failFast">,
+    Pick<RepeatOptions, "out" | "jobs" | "observer"> {
+  /** The folder of the invalid run. The smallest series and its frequency are saved there. */
   readonly dir: string;
   /** The test of that run, with its trials. */
   readonly resolved: ResolvedTest;
-  /** The folder for the reruns that are kept. */
-  readonly out: string;
-  /** The command line that starts this repetition again. */
-  readonly command: string;
-  readonly failFast: boolean;
   readonly signal: AbortSignal;
-  /** The number of clusters. Default: as many as the machine has room for. */
-  readonly jobs?: number | null;
-  /** The seed of the first rerun of each series. Default: that of the test. */
-  readonly seed?: number;
-  readonly onRerun?: (rerun: Rerun, series: readonly Trial[]) => void;
-  /** Receives the progress of each rerun, and the warnings. */
-  readonly observer: Partial<RunObserver> & Pick<RunObserver, "warning">;
+  readonly warning: (text: string) => void;
 }
 
-export interface Repetition extends RerunsResult {
-  /** The title of the violation of the run. */
-  readonly title: string;
-  /** The test of that run, without the expectations that its definition can no longer decide. */
-  readonly resolved: ResolvedTest;
-  readonly before: MeasuredRate | null;
-  /** The first rerun with each kind of result, except for reruns that passed. */
-  readonly kept: readonly Rerun[];
-  /** The story of the shortest walk, as lines. Empty if no walk was shrunk. */
-  readonly story: readonly string[];
-  /** Set if a walk passed, but it is not known whether its waits are still long enough. */
-  readonly lacksFailover: boolean;
-}
+export type Repetition = Awaited<ReturnType<typeof repeatViolation>>;
 
-/** Repeats the violation of a run. If it has several, the most harmful violation is chosen. */
-export async function repeatViolation(options: RepetitionOptions): Promise<Repetition> {
-  const { dir, out, command, failFast, signal, observer } = options;
-  const run = await readFailedRun(dir, options.resolved);
-  const [violation] = summarizeOutcome(run).violations;
-  if (violation === undefined) {
-    throw new UsageError("cannot repeat this run:", ["its history shows no violation any more"]);
+/**
+ * Repeats the first violation of a run. In the result, `shown` is the rerun that tells the story, or
+ * else the first that does not count, and `story` has its lines if it has failed.
+ *
+ * @throws UsageError if the run cannot be read
+ */
+export async function repeatViolation(options: RepetitionOptions) {
+  const { dir, signal, warning } = options;
+  const file = findHistory(dir);
+  const read = file.ok && (await readHistoryFile(file.value, { allowTruncatedTail: true }));
+  const violation = readViolation(dir);
+  if (!read || !read.ok || violation === null) {
+    throw new UsageError("cannot repeat this run:", [`${dir}: cannot read its violation`]);
   }
 
-  const resolved = dropUnreadableChecks(options.resolved, run, violation);
+  const { history } = read;
+  const resolved = dropUnreadableChecks(options.resolved, history, violation.checker);
   if (resolved !== options.resolved) {
-    observer.warning(
+    warning(
       "the definition no longer sends clients to every node, so the reruns do not compare the replicas",
     );
   }
 
-  const before = readRate(dir, resolved.test);
-  const trials = resolved
-    .written!.slice(0, violation.trial + 1)
-    .map((trial) => addWaitingClients(trial, resolved.test));
-  const failed = { history: run.history, failing: violation.trial };
-  const circumstances = arrangeCircumstances(trials, failed, resolved);
+  // A violation without a time is about the whole run, and so shows in the last trial.
+  const begun = listTrials(history).filter(
+    ({ fromMs }) => fromMs <= (violation.time / 1e6 || Infinity),
+  );
+  const count = Math.max(1, begun.length);
   const shrunk = readTrials(dir, resolved.test, "shrunk");
+  // What counts is what the trials went through, and not what they aimed at.
+  const trials = resolved
+    .written!.slice(0, count)
+    .map((trial) => addWaitingClients({ ...trial, aims: undefined }, resolved.test));
+  const findLastFault = (operation: number) =>
+    history.faults.findLast(({ phase, index }) => phase === "begin" && index < operation)?.fault;
 
-  // Limits are about the whole run, so a rerun, which is only a part of the run, has no limits.
-  // A store that serves nobody has no violation either, so a rerun must not pass without
-  // evidence, whatever the test allows.
-  const test = { ...resolved.test, seed: options.seed ?? resolved.test.seed, limits: undefined };
+  // Limits are about the whole run, of which a rerun is only a part. A store that serves nobody has
+  // no violation either, so a rerun must not pass without evidence, whatever the test allows.
+  const test = { ...resolved.test, limits: undefined };
   const loaded = withOptions(resolved.loaded, { allowUntested: false });
-  const rerunnable = { ...resolved, test, loaded };
   // Beside other clusters, clients at full speed would be too late to see a race.
-  const failing = trials.at(-1)!;
-  const isBusy = hasLoad(failing, "max") || hasLoad(failing, "fill");
-  const jobs = isBusy ? 1 : await limitJobs(resolved, options.jobs ?? null);
+  const isBusy = hasLoad(trials.at(-1)!, "max") || hasLoad(trials.at(-1)!, "fill");
+  const jobs = isBusy ? 1 : await limitJobs(resolved, options.jobs);
+  const before = readFailures(dir, test);
+  const logs = new LogContrast();
+  const folders: Rerun[] = [];
 
-  const kept: Rerun[] = [];
-  const result = await withRunner({ label: dir, signal, observer }, async (runner) => {
-    const adapted =
-      before && (await adaptWalks(before, rerunnable, { runner, observer, out, command }));
-    const repeat = createRerunLoop(rerunnable, {
-      runner,
-      violation,
-      jobs,
-      kept: { out, command },
-      onRerun(rerun, series) {
-        if (rerun.result !== "passed" && !kept.some((earlier) => isAlike(earlier, rerun))) {
-          kept.push(rerun);
-        }
-        options.onRerun?.(rerun, series);
-      },
-    });
-
-    const made = await makeReruns({
-      ...circumstances,
+  const result = await withRunner({ label: dir, signal }, (runner) =>
+    makeReruns({
+      ...options,
       resolved,
-      shrunk: shrunk.ok && shrunk.value.length > 0 ? shrunk.value : undefined,
-      lastFaults: violation.lastFaults,
-      before: adapted?.rate ?? before,
-      repeat,
-      failFast,
-      onProgress: options.onProgress,
-      earlier: options.earlier,
-      onRecord: options.onRecord,
-    });
+      before,
+      trials: shrunk.ok && shrunk.value.length > 0 ? shrunk.value : trials,
+      lastFaults: violation.operations.flatMap((operation) => findLastFault(operation) ?? []),
+      listNeeds: (failed) => listNeeds(failed, listSituationsByTrial(history).flat(), test),
+      onRecord(record) {
+        folders.push(record);
+        options.onRecord?.(record);
+      },
+      repeat: (queue) =>
+        repeatTest({ ...resolved, test, loaded }, queue, {
+          ...options,
+          runner,
+          jobs,
+          before,
+          logs,
+        }),
+    }),
+  );
 
-    // A violation counts wherever it shows.
-    if (made.status !== "invalid" && adapted?.violated) {
-      kept.push(adapted.violated);
-      return {
-        ...made,
-        status: "invalid" as const,
-        tally: { ...made.tally, other: 1 },
-        lacksFailover: false,
-      };
-    }
-    const lacksFailover = made.status === "valid" && adapted?.rate === null;
-    return { ...made, lacksFailover, status: lacksFailover ? ("unknown" as const) : made.status };
-  });
-  updateIndex(out, observer);
+  const { reruns, tally, series, measured } = result;
+  const shown = ["failed", "unknown", "missed"]
+    .map((wanted) => reruns.find((rerun) => rerun.result === wanted))
+    .find(Boolean);
+  const kept = shown?.summary?.dir;
+  for (const { summary } of folders) {
+    if (summary?.dir && summary.dir !== kept) rmSync(summary.dir, { recursive: true, force: true });
+  }
 
-  const shortest = failing.lines === undefined ? null : result.shortest;
   try {
-    if (shortest !== null) writeJson(join(dir, RUN_FILES.shrunk), { trials: shortest.series });
-    if (result.measured !== null) writeJson(join(dir, RUN_FILES.rate), result.measured);
+    if (tally.failed > 0) writeJson(join(dir, RUN_FILES.shrunk), { trials: series });
+    if (measured !== null) writeJson(join(dir, RUN_FILES.failures), measured);
   } catch (error) {
-    observer.warning(`cannot save the rate, so no fix can be confirmed: ${errorMessage(error)}`);
+    warning(`cannot save the frequency, so no fix can be confirmed: ${errorMessage(error)}`);
   }
-  const story = shortest === null ? [] : formatShortest(shortest, { ...resolved, written: trials });
-  return { ...result, title: violation.title, resolved, before, kept, story };
+  const [finding] = shown?.summary?.findings ?? [];
+  // What only the failed reruns have logged says more than what was new in one of them.
+  const logged = finding ? logs.listLines(kept!) : [];
+  const lines = logged.length > 0 ? finding!.bare : finding?.lines;
+  const story = lines && [...lines, ...formatReruns(tally, logged, FINDING_COLUMNS)];
+  return { ...result, resolved, before, shown, story };
 }
 
-function formatShortest(
-  { series, tally, hit }: Shortest,
-  resolved: ResolvedTest,
+/**
+ * What all these failed reruns went through, except for what a fix may rightly prevent: it may refuse
+ * requests during a takeover, and where linearizability is expected, a conflict is the defect itself.
+ * `first` has the situations of the run that failed first, and no other is needed.
+ */
+export function listNeeds(
+  failed: readonly Pick<Rerun, "seen">[],
+  first: readonly string[],
+  { expectedChecks }: Pick<TestSpec, "expectedChecks">,
 ): readonly string[] {
-  const describe = (trials: readonly Trial[]): string => {
-    const { steps, requests } = measureSeries(trials, resolved);
-    return `${formatCount(steps, "outage")} and ${formatCount(requests, "planned request")}`;
-  };
-  const turns = readWalk(series[0]!, resolved)?.isForEachNode
-    ? ["Each rerun tried it once for each node, so the names of the nodes vary."]
-    : [];
-  return [
-    `With ${describe(series)}, it showed in ${tally.same} of ${formatCount(tally.counted, "rerun")}.`,
-    ...turns,
-    `The whole walk that failed first had ${describe(resolved.written!.slice(-1))}.`,
-    "",
-    ...formatFound(hit.finding!),
-  ];
-}
+  const conflicts = expectedChecks.includes("linearizable") ? ["conflict", "delete-conflict"] : [];
+  const unseen = SITUATION_IDS.filter((id) => !first.includes(id));
+  const optional = ["early-read", "open-write", ...conflicts, ...unseen];
+  const common = failed[0]!.seen.filter(
+    (id) => !optional.includes(id) && failed.every(({ seen }) => seen.includes(id)),
+  );
 
-/**
- * Measures the failover again, and stretches the walks that it would outlast.
- * In the result, `rate` is null if that measurement fails, and `violated` is its run if that is invalid.
- */
-async function adaptWalks(
-  rate: MeasuredRate,
-  resolved: ResolvedTest,
-  {
-    runner,
-    observer,
-    ...kept
-  }: Pick<RepetitionOptions, "out" | "command" | "observer"> & { readonly runner: Runner },
-): Promise<{ readonly rate: MeasuredRate | null; readonly violated?: Rerun }> {
-  const test = planMeasurement(rate.trials, resolved);
-  if (test === null) return { rate };
-
-  let failover = undefined as Failover | undefined;
-  const measured: RunObserver["measured"] = (facts) => (failover ??= facts.failover);
-  const ended = await runner.evaluate({ test, kept, isOneOfMany: true, observer: { measured } });
-  const text = ended?.result?.violations[0]?.title;
-  const violated =
-    text === undefined
-      ? undefined
-      : ({ result: "other", text, seed: test.test.seed, dir: ended!.dir } as const);
-  if (failover?.state !== "known") {
-    const why =
-      failover?.state === "blocked" ? failover.blocked : (ended?.result?.because ?? ended?.error);
-    if (why) {
-      observer.warning(
-        `no failover was measured, so these reruns can confirm no fix: ${why} (${ended?.dir ?? kept.out})`,
-      );
-    }
-    return { rate: null, violated };
-  }
-  if (ended !== null && violated === undefined) removeFolders([ended]);
-
-  const trials = stretchWalks(rate.trials, resolved, failover.ms);
-  if (trials !== rate.trials) {
-    observer.note?.(
-      `A failover now takes ${formatDuration(failover.ms)}, so the walk gets longer steps.`,
-    );
-  }
-  return { rate: { ...rate, trials }, violated };
-}
-
-/**
- * Reads and judges the history of the run that is to be repeated.
- * @throws UsageError if the run cannot be read
- */
-async function readFailedRun(dir: string, { loaded }: ResolvedTest): Promise<JudgedHistory> {
-  const { config, history } = await readRun(dir).catch((error: unknown) => {
-    throw new UsageError("cannot repeat this run:", [errorMessage(error)]);
-  });
-  const options = createJudgeOptions(config, { allowUntested: false, checkers: loaded.checkers });
-  return { config, history, verdict: judgeHistory(history, options) };
+  // A takeover may be too quick for the probes. If both sides wrote where they must not, there was one.
+  const isSplit = conflicts.length > 0 && failed.some(({ seen }) => seen.includes("conflict"));
+  return isSplit && first.includes("failover") ? [...new Set([...common, "failover"])] : common;
 }
 
 /** The expectations that are decided by reading every node. */
@@ -244,20 +182,14 @@ const REPLICA_CHECKS: readonly CheckerName[] = ["converges", "durable"];
  * would leave every rerun without a verdict. Such expectations stay if the violation is about them,
  * because hiding a replica does not repair it.
  */
-function dropUnreadableChecks(
-  resolved: ResolvedTest,
-  { history }: JudgedHistory,
-  { checker }: FoundViolation,
-): ResolvedTest {
+function dropUnreadableChecks(resolved: ResolvedTest, history: History, violated: CheckerName) {
   const { test, database } = resolved;
   const { clientNodes, operations } = database.support;
   const wasReadable = readRunRecord(history)?.serving.length === test.nodes.length;
   const isReadable = clientNodes === "all" || operations.includes("dump");
-  if (!wasReadable || isReadable || REPLICA_CHECKS.includes(checker)) return resolved;
+  if (!wasReadable || isReadable || REPLICA_CHECKS.includes(violated)) return resolved;
 
-  const expectedChecks = test.expectedChecks.filter(
-    (checkName) => !REPLICA_CHECKS.includes(checkName),
-  );
+  const expectedChecks = test.expectedChecks.filter((name) => !REPLICA_CHECKS.includes(name));
   return expectedChecks.length < test.expectedChecks.length
     ? { ...resolved, test: { ...test, expectedChecks } }
     : resolved;
@@ -266,7 +198,7 @@ function dropUnreadableChecks(
 /**
  * A change may only delay the wrong answer until the clients have given up. So one client of each
  * node waits for as long as the faults last, provided that the node has another client that does
- * not wait. A walk ends its faults right after its reads, so there the usual timeout does that.
+ * not wait. For a walk, `addSlowWalks` does that.
  */
 function addWaitingClients(trial: Trial, { concurrency, nodes, timeoutMs }: TestSpec): Trial {
   const clients = [...Array(concurrency).keys()].slice(
@@ -278,3 +210,143 @@ function addWaitingClients(trial: Trial, { concurrency, nodes, timeoutMs }: Test
   );
   return listFaults([trial]).length === 0 || trial.isWalk ? trial : { ...trial, actions };
 }
+
+interface RepeatOptions
+  extends Pick<PoolOptions<Series>, "jobs" | "out" | "signal">,
+    Pick<RerunsInput, "before"> {
+  readonly runner: Runner;
+  /** Gets the progress of each cluster. */
+  readonly observer?: Partial<RunObserver>;
+  /** Gets the logs of each cluster that has a verdict. */
+  readonly logs: LogContrast;
+}
+
+/** Some defects show only in a new cluster, so none makes more reruns than this. */
+const RERUNS_PER_CLUSTER = 4;
+
+/**
+ * Resolves with false if the reruns were stopped while the queue had more. The first cluster has the
+ * seed of the test, and each further one the next seed. Only clusters that did not pass keep their folders.
+ *
+ * A healthy cluster repeats its series. It never gets another one, which could be blamed for what the
+ * first has left behind.
+ */
+function repeatTest(resolved: ResolvedTest, queue: RerunQueue, options: RepeatOptions) {
+  const { runner, out, before, logs } = options;
+  const running = new Map<AbortController, Series>();
+  let started = 0;
+  let room = Infinity;
+  let measured: Measurements = {};
+
+  /** Resolves with the result of each rerun that it has begun, or with nulls if they did not take place. */
+  async function runCluster(series: Series, slot: Slot, signal: AbortSignal) {
+    const turns = listTurns(series, resolved);
+    const trials = before ? addSlowWalks(turns, resolved) : turns;
+    const reruns: TrialReport[][] = [[]];
+    // Before a fix, any violation ends a rerun. After it, one symptom must not hide another.
+    const failFast = before === null;
+
+    const pickTrial: PickTrial = async (ended) => {
+      const reports = reruns.at(-1)!;
+      if (ended !== null) reports.push(ended);
+      if (ended && (failFast ? ended.isLast : !ended.isWhole)) return null;
+      if (reports.length < trials.length) return { trial: trials[reports.length]! };
+
+      const isHealthy = !reports.some(({ isLast }) => isLast) && !slot.isSurplus();
+      const mayReuse = before?.allowsReuse !== false && reruns.length < RERUNS_PER_CLUSTER;
+      if (!isHealthy || !mayReuse || queue.take(series) === null) return null;
+      reruns.push([]);
+      return { trial: trials[0]! };
+    };
+    const observer: Partial<RunObserver> = {
+      ...options.observer,
+      eventLoopLag: slot.reportLag,
+      waiting: slot.park,
+      measured: ({ baseline = measured.baseline }) => (measured = { baseline }),
+    };
+
+    // The queue decides what a fault without an effect means. Walks need no rate, and no leader.
+    const { nemesis, seed, simulated } = resolved.test;
+    const faults = listFaultNames(trials);
+    const own = {
+      seed: (seed + started++) % 2 ** 32,
+      nemesis: { ...nemesis, faults, optional: faults },
+    };
+    const isQuick = nemesis.search || trials.every(({ isWalk }) => isWalk);
+    const controls = {
+      id: String(started),
+      out,
+      signal,
+      failFast,
+      observer,
+      isAdditional: true,
+      measured: isQuick ? { baseline: { rate: null, leader: null } } : measured,
+      pickTrial: simulated ? undefined : pickTrial,
+    };
+
+    const neighbours = running.size - 1;
+    const test = { ...resolved, test: { ...resolved.test, ...own }, written: trials };
+    const run = await runner.run(test, controls, true).catch(describeRunError);
+    if (typeof run === "string") {
+      // The database may be unable to run twice, or the machine too busy for its start.
+      if (neighbours > 0 && !signal.aborted) room = Math.min(room, Math.ceil(neighbours / 2));
+      const failure: Rerun = { result: "unknown", because: `the run failed: ${run}`, seen: [] };
+      return reruns.map(() => (neighbours > 0 || signal.aborted ? null : failure));
+    }
+
+    const { status, because } = run.verdict;
+    if (status !== "unknown") logs.add(run.dir, status === "invalid");
+    const isStopped = signal.aborted && status !== "invalid";
+    if (status === "valid" || isStopped) rmSync(run.dir, { recursive: true, force: true });
+
+    return reruns.map((reports, i): Rerun | null => {
+      const seen = reports.flatMap(({ effects, situations = [] }) => [...effects, ...situations]);
+      const rerun = { seen: [...new Set(seen)], isReused: i > 0 };
+      if (isStopped) return null;
+      if (status !== "valid" && i === reruns.length - 1) {
+        const result = status === "invalid" ? "failed" : "unknown";
+        const lastFaults = findLastFaults(run, series);
+        return { ...rerun, result, because, lastFaults, summary: summarizeRun(run) };
+      }
+      // A slow copy that has waited in vain has not tested what it is for.
+      const whole = reports.filter(({ hasStalled }) => !hasStalled || trials === turns);
+      return before && whole.length < trials.length
+        ? { ...rerun, result: "missed", because: NO_TAKEOVER }
+        : { ...rerun, result: "passed" };
+    });
+  }
+
+  return runPool({
+    ...options,
+    take: () => (running.size >= room ? null : queue.take()),
+    async run(series, slot) {
+      const obsolete = new AbortController();
+      running.set(obsolete, series);
+      const reruns = await runCluster(
+        series,
+        slot,
+        AbortSignal.any([slot.signal, obsolete.signal]),
+      );
+      running.delete(obsolete);
+
+      for (const rerun of reruns) if (!queue.finish(series, rerun)) slot.stopAll();
+      for (const [other, itsSeries] of running) if (queue.isObsolete(itsSeries)) other.abort();
+    },
+  });
+}
+
+/**
+ * The faults in the steps of a story that have a part of its proof. A cluster numbers its faults from
+ * f1 on, through all turns and reruns, each of which has as many as the series.
+ */
+function findLastFaults({ violations }: FinishedRun, series: Series): readonly string[] {
+  const own = listFaults(series);
+  return (violations[0]?.story?.steps ?? [])
+    .filter(({ events }) => events.some(({ kind }) => kind === "proof"))
+    .flatMap(({ faults }) => faults.flatMap((one) => (typeof one === "string" ? [] : one.id)))
+    .flatMap((id) => own[(Number(id.slice(1)) - 1) % own.length]?.id ?? []);
+}
+
+/** Why trials that have passed show no fix. */
+export const NO_TAKEOVER =
+  'A trial ended early, or no node took over in time. If none should, add "failover: never" to the definition.';

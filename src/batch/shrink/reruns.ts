@@ -1,35 +1,33 @@
 /**
- * Decides how often the trials of a violation are repeated: to measure how often the violation
- * occurs, or to confirm that it no longer does. This file runs nothing itself. The next rerun and the
- * result are both functions of the records of the reruns so far.
+ * Decides which reruns are made: to shrink the trials of a violation, to measure how often they fail,
+ * or to confirm that they no longer do. This file runs nothing itself. The next rerun and the result
+ * are both functions of the records of the reruns so far.
  *
- * A series is a list of trials. A rerun is one run of a series, and a hit is a rerun that
- * shows the violation.
+ * A series is a list of trials, and a rerun is one run of a series. As in fast-check, a rerun fails
+ * with any violation, because one defect has many symptoms.
  */
 
 import { createHash } from "node:crypto";
-import { minBy } from "es-toolkit";
+import { maxBy, minBy, memoize as remember } from "es-toolkit";
 import { memoize } from "../../../checker/base/memoize.js";
-import type { SituationId } from "../../../checker/run/situations.js";
-import { toValidity, type Validity } from "../../../checker/verdict.js";
-import type { Trial } from "../../core/trial.js";
-import type { MeasuredRate } from "../../directory/run-directory.js";
+import { nameSituation } from "../../../checker/run/situations.js";
+import { toValidity } from "../../../checker/verdict.js";
+import type { Failures } from "../../directory/run-directory.js";
 import type { PlanInput } from "../../plan/cast.js";
+import type { RunSummary } from "../../search/records.js";
 import {
   giveEachNodeTurn,
-  listEpisodes,
   measureSeries,
   proposeLikely,
   proposeSmaller,
   type Series,
 } from "./fewer-trials.js";
-import { countResults, findHit, type Rerun, type RerunLoop, type Tally } from "./repeat-test.js";
 
-/** The chance that a defect is called fixed although its rate has not changed. */
+/** The chance that a defect is called fixed although its frequency has not changed. */
 const RISK = 0.01;
 /**
- * The fewest reruns that confirm a fix. Fisher's test would accept four passes after five hits,
- * but a change that only halves the rate often passes four times. Such a change passes ten reruns
+ * The fewest reruns that confirm a fix. Fisher's test would accept four passes after five failures,
+ * but a change that only halves the frequency often passes four times. Such a change passes ten reruns
  * only once in 1,000 times.
  */
 const RERUNS_MIN = 10;
@@ -39,34 +37,66 @@ const RERUNS_MIN = 10;
  */
 export const CONFIRMATIONS_MAX = 100;
 /**
- * The hits after which a rate counts as measured. Measuring a rate p until h hits, and confirming
- * the fix, takes about h / p / RISK^(1/h) reruns in all. That is least for this h, which is 5.
+ * The failures after which a frequency counts as measured. Measuring a frequency p until h failures, and
+ * confirming the fix, takes about h / p / RISK^(1/h) reruns in all. That is least for this h, which is 5.
  */
 const ENOUGH_HITS = Math.ceil(-Math.log(RISK));
 /**
- * The most reruns that measure a rate, which is 66. If `ENOUGH_HITS` takes more reruns, the
+ * The most reruns that measure a frequency, which is 66. If `ENOUGH_HITS` takes more reruns, the
  * violation is so rare that confirming a fix would take more than `CONFIRMATIONS_MAX`.
  */
 const MEASUREMENTS_MAX = Math.floor(CONFIRMATIONS_MAX / (RISK ** (-1 / ENOUGH_HITS) - 1));
 
-/** A smaller walk is given up after so many reruns. Others that are like it get as many. */
-const WALK_TRIES = 2;
+/** Once a series has failed again, a smaller one is given up after so many reruns. */
+const TRIES = 2;
+
+export interface Rerun {
+  /**
+   * How it ended. A rerun is "missed" if it had no violation, but did not go through all that the
+   * failed ones went through. Such a rerun does not count, and neither does one without a verdict.
+   */
+  readonly result: "failed" | "passed" | "missed" | "unknown";
+  /** Why it does not count. */
+  readonly because?: string;
+  /** The situations that it went through or that are ruled out, and the kinds of faults that took effect. */
+  readonly seen: readonly string[];
+  /** Whether its cluster had made another rerun before. */
+  readonly isReused?: boolean;
+  /** As in `proposeLikely`, with the ids that the faults have in its series. */
+  readonly lastFaults?: readonly string[];
+  /** The run of its cluster, unless it has passed. */
+  readonly summary?: RunSummary;
+}
+
+/** A rerun as plain data. Its series is named by a digest, so that no file can bring trials. */
+export interface RerunRecord extends Rerun {
+  readonly series: string;
+  /** Set if it looked for a smaller series, and so does not count for the frequency. */
+  readonly isShrinking: boolean;
+}
+
+/** Says which reruns are made. Several may be in progress. */
+export interface RerunQueue {
+  /** The series of the next rerun, or null for none at present. A cluster that goes on names its own. */
+  readonly take: (own?: Series) => Series | null;
+  /** Gets the result, or null if the rerun did not take place. Returns false to stop all reruns. */
+  readonly finish: (series: Series, rerun: Rerun | null) => boolean;
+  /** Whether the reruns of this series that are in progress can be stopped. */
+  readonly isObsolete: (series: Series) => boolean;
+}
 
 export interface RerunsInput {
   readonly resolved: PlanInput;
-  /** As in `FoundViolation`. */
+  /** The trials of the run, up to that of the violation, or what they have been shrunk to before. */
+  readonly trials: Series;
+  /** As in `proposeLikely`. */
   readonly lastFaults?: readonly string[];
-  /** The trials of the run, up to the trial in which the violation showed. */
-  readonly trials: readonly Trial[];
-  /** What an earlier search has shrunk them to. This one goes on from there. */
-  readonly shrunk?: Series;
-  /** Trials that come before every series, and are never left out. Default: none. */
-  readonly prelude?: readonly Trial[];
-  /** The situations that the failing trial went through. Default: none. */
-  readonly situations?: readonly SituationId[];
-  /** The latest measurement of how often the violation occurs, if there is one. */
-  readonly before: MeasuredRate | null;
-  readonly repeat: RerunLoop;
+  /** Chooses, of what the failed reruns went through, what a rerun needs in order to count. */
+  readonly listNeeds: (failed: readonly Rerun[]) => readonly string[];
+  /** The latest measurement, if there is one. */
+  readonly before: Failures | null;
+  /** Makes reruns until the queue has no more. Resolves with false if they were stopped before that. */
+  readonly repeat: (queue: RerunQueue) => Promise<boolean>;
   /** What an earlier process has recorded of the same reruns. Default: nothing. */
   readonly earlier?: readonly RerunRecord[];
   readonly onRecord?: (record: RerunRecord) => void;
@@ -76,357 +106,238 @@ export interface RerunsInput {
 }
 
 export interface RerunProgress {
-  readonly phase: "shrinking" | "measuring" | "confirming";
-  /** The results of the reruns of this phase. */
+  /** The steps of the smallest series that has failed, while it is being shrunk. */
+  readonly steps?: number;
   readonly tally: Tally;
-  /** The fewest reruns that can measure the rate, or confirm a fix. */
-  readonly needed?: number;
-  readonly running: number;
+  /** The commonest symptom from before, while it has not shown again, and the reruns that confirm its fix. */
+  readonly confirming?: { readonly symptom: string; readonly needed: number };
 }
 
-/** The smallest series that has shown the violation. */
-export interface Shortest {
-  readonly series: Series;
-  /** The reruns of the search are among these only if no later one has shown the violation. */
-  readonly tally: Tally;
-  /** The first rerun that showed the violation. */
-  readonly hit: Rerun;
+function countResults(reruns: readonly Pick<Rerun, "result" | "summary">[]) {
+  const tally = { failed: 0, passed: 0, missed: 0, unknown: 0 };
+  const symptoms: Failures["symptoms"] = {};
+  for (const { result, summary } of reruns) {
+    tally[result]++;
+    for (const name of new Set(summary?.findings.flatMap(({ kinds }) => kinds))) {
+      symptoms[name] = (symptoms[name] ?? 0) + 1;
+    }
+  }
+  return { ...tally, symptoms, counted: tally.failed + tally.passed, all: reruns.length };
 }
 
-export interface RerunsResult {
-  /** Null if the rate had been measured before, or no rerun showed the violation. */
-  readonly shortest: Shortest | null;
-  /** The status is "valid" if the violation is gone, unless the reruns were very unlucky. */
-  readonly status: Validity;
-  readonly series: readonly Trial[];
-  /**
-   * The results of the reruns with `series`, or of all reruns if no series showed the
-   * violation.
-   */
-  readonly tally: Tally;
-  /** The rate to compare later reruns with. Null if there is no new rate to save. */
-  readonly measured: MeasuredRate | null;
-}
+export type Tally = ReturnType<typeof countResults>;
 
-interface RerunJob {
-  readonly series: Series;
-  /** It looks for a smaller series, or counts for the rate of the smallest or of the whole one. */
-  readonly phase: "shrinking" | "smallest" | "whole";
-}
-
-/** A rerun as plain data. Its series is named by a digest, so that no file can bring trials. */
-export interface RerunRecord extends Rerun, Pick<RerunJob, "phase"> {
-  readonly series: string;
-}
-
-const digestSeries = (series: Series): string =>
-  createHash("sha256").update(JSON.stringify(series)).digest("hex").slice(0, 16);
-
-/** The reruns that have ended, in that order, and those in progress. */
-interface RerunState {
-  readonly records: readonly (RerunJob & Rerun)[];
-  readonly running: readonly RerunJob[];
-}
+type Job = Pick<RerunRecord, "series" | "isShrinking">;
 
 /**
- * Repeats trials until it is known how often the violation occurs, or that it is gone. Without an
- * earlier measurement, it first looks for the shortest series that shows the violation.
+ * Repeats trials until it is known how often they fail, or that they no longer do. Without an earlier
+ * measurement, it first looks for the smallest series that fails.
+ *
+ * In the result, `series` is what was counted, and `reruns` are its reruns, or all if none has failed
+ * again. `measured` is the frequency to compare later reruns with, if there is a new one. `gone` lists
+ * the symptoms from before that luck is unlikely to have kept away.
  */
-export async function makeReruns(input: RerunsInput): Promise<RerunsResult> {
-  // Equal series become one object, so that they share their reruns.
-  const known = new Map<string, Series>();
-  const plan = planReruns(input, (series) => {
-    const digest = digestSeries(series);
-    return known.get(digest) ?? known.set(digest, series).get(digest)!;
-  });
-  const records: (RerunJob & Rerun)[] = [];
-  const running: RerunJob[] = [];
-  const state = { records, running };
-  const report = (): void => input.onProgress?.(plan.describe(state));
+export async function makeReruns(input: RerunsInput) {
+  const { resolved, before } = input;
+  const records: RerunRecord[] = [];
+  const running: Job[] = [];
+  let stopped = 0;
 
-  for (const record of input.earlier ?? []) {
-    // Choosing makes those series known that could come next.
-    plan.choose(state);
-    const series = known.get(record.series);
-    if (series !== undefined) records.push({ ...record, series });
+  const known = new Map<string, Series>();
+  const name = memoize((series: Series): string => {
+    const digest = createHash("sha256").update(JSON.stringify(series)).digest("hex").slice(0, 16);
+    known.set(digest, series);
+    return digest;
+  });
+  const measure = memoize((series: Series) => measureSeries(series, resolved));
+  const compare = (one: string, other: string): number => {
+    const a = measure(known.get(one)!);
+    const b = measure(known.get(other)!);
+    return a.steps - b.steps || a.faults - b.faults || a.requests - b.requests;
+  };
+  const propose = (group: readonly Series[]): readonly string[] =>
+    group.map((series) => name(giveEachNodeTurn(series, resolved)));
+  const proposeAfter = memoize((series: Series) => {
+    const failed = records.find((one) => one.series === name(series) && one.result === "failed");
+    const likely = proposeLikely(series, resolved, failed!.lastFaults);
+    return [likely, ...proposeSmaller(series, resolved)].map(propose);
+  });
+
+  const whole = before ? name(before.trials) : propose([input.trials])[0]!;
+  const first = [...propose(proposeLikely(input.trials, resolved, input.lastFaults)), whole];
+
+  /** The results of a series. With `isExpected`, those in progress are taken to pass. */
+  const count = ({ series, isShrinking }: Job, isExpected = false): Tally => {
+    const isMeant = (job: Job): boolean => job.series === series && job.isShrinking === isShrinking;
+    const passes = running.filter(isMeant).map(() => ({ result: "passed" }) as const);
+    return countResults([...records.filter(isMeant), ...(isExpected ? passes : [])]);
+  };
+  /** The series that have failed while shrinking, the smallest first. */
+  const listFailed = (): readonly string[] =>
+    records
+      .filter(({ result, isShrinking }) => isShrinking && result === "failed")
+      .map(({ series }) => series)
+      .sort(compare);
+  const isCounting = (): boolean =>
+    before !== null || (running[0] ?? records.at(-1))?.isShrinking === false;
+
+  /**
+   * A series fails only in some of its reruns, so all proposals are tried side by side, and the first
+   * that fails replaces them by its own. Until one has, the likeliest get many more reruns.
+   */
+  function chooseProposal(own?: string): string | undefined {
+    const [smallest] = listFailed();
+    const groups = smallest ? proposeAfter(known.get(smallest)!) : [first];
+    const expect = (series: string): Tally => count({ series, isShrinking: true }, true);
+    const isOpen = (series: string): boolean =>
+      smallest
+        ? compare(series, smallest) < 0 && expect(series).all < TRIES
+        : expect(series).all < (series === whole ? 2 : 1) * RERUNS_MIN;
+
+    // A group is tried only when the one before it is used up. A long series gets fewer reruns.
+    const open = groups.map((group) => group.filter(isOpen)).find(({ length }) => length > 0) ?? [];
+    if (own !== undefined) return open.find((series) => series === own);
+    return minBy(open, (series) => (expect(series).all + 1) * measure(known.get(series)!).steps);
   }
 
-  const isComplete = await input.repeat({
-    isObsolete: (series) => plan.isObsolete(series, state),
-    take() {
-      const job = plan.choose(state);
-      if (job !== null) running.push(job);
-      report();
-      return job?.series;
-    },
-    finish(series, rerun) {
-      const index = running.findIndex((one) => one.series === series);
-      const [job] = running.splice(index, 1);
-      if (rerun === null) return true;
-
-      records.push({ ...job!, ...rerun });
-      input.onRecord?.({ ...job!, ...rerun, series: digestSeries(series) });
-      report();
-      // Reruns end after a violation with `failFast`, or if far too many of them do not count.
-      const { same, other, missed, unknown, counted } = countResults(records);
-      return !(input.failFast && same + other > 0) && missed + unknown < counted + RERUNS_MIN;
-    },
-  });
-  return plan.conclude({ records, running: [] }, isComplete);
-}
-
-const hasWalks = (series: Series): boolean => series.some(({ lines }) => lines !== undefined);
-
-/** The results of some jobs, if those in progress all pass. */
-function expectResults({ records, running }: RerunState, isMeant: (job: RerunJob) => boolean) {
-  const passes = running.filter(isMeant).map(() => ({ result: "passed" }) as const);
-  return countResults([...records.filter(isMeant), ...passes]);
-}
-
-/** Returns the one object that stands for all equal series. */
-type Unify = (series: Series) => Series;
-
-function planReruns(input: RerunsInput, unify: Unify) {
-  const { before, situations = [], resolved } = input;
-  const measuredBefore = before && unify(before.trials);
-  // What counts is what the trials went through, and not what they aimed at.
-  const trials: Series = input.trials.map((trial) => ({ ...trial, aims: undefined }));
-  const shrinking = planShrinking(input.shrunk ?? trials, input, unify);
-  const findSmallest = (state: RerunState): Series | null =>
-    measuredBefore ?? shrinking.findHit(state)?.series ?? null;
-  const isCounting = ({ records, running }: RerunState): boolean =>
-    before !== null || [...records, ...running].some(({ phase }) => phase !== "shrinking");
-
-  const needed = before && countConfirmations(before);
-  const isFixed = (tally: Tally): boolean =>
-    needed !== null && tally.passed >= needed && hidesNothing(tally, before!);
-  const isDecided = (tally: Tally): boolean => {
-    const { same, other, unknown, counted, all } = tally;
-    if (same > 0) return counted >= (same >= ENOUGH_HITS ? RERUNS_MIN : MEASUREMENTS_MAX);
-
-    // No fix can be confirmed any more, but the violation may still show.
-    if (other + unknown > 0) return all >= RERUNS_MIN;
-    return isFixed(tally) || counted >= (needed === null ? MEASUREMENTS_MAX : CONFIRMATIONS_MAX);
+  // Among many proposals, the one that failed has probably been lucky, so its frequency is measured anew.
+  // If it then fails no more, a larger one takes its place.
+  const isRare = ({ failed, counted }: Tally): boolean => failed === 0 && counted >= RERUNS_MIN;
+  const findCounted = (): Job => {
+    const jobs = [...listFailed(), whole].map((series) => ({ series, isShrinking: false }));
+    return jobs.find((job) => !isRare(count(job))) ?? jobs.at(-1)!;
   };
 
-  // Among many walks, the one that failed has probably been lucky, so its rate is measured anew. The
-  // shortest walk tells the story, but if it is rare, the whole one may show the violation more often.
-  const isChosen = (smallest: Series): boolean => before === null && hasWalks(smallest);
-  const findWhole = memoize((smallest: Series) =>
-    unify(giveEachNodeTurn(trials.slice(-smallest.length), resolved)),
+  const countNeeded = remember(
+    (hits?: number) => before && countConfirmations({ hits: hits ?? 0, reruns: before.reruns }),
   );
-  const isRare = (smallest: Series, { same, counted }: Tally): boolean =>
-    isChosen(smallest) && same === 0 && counted >= RERUNS_MIN;
+  const isGone = (tally: Tally, hits: number): boolean =>
+    tally.counted >= (countNeeded(hits) ?? Infinity) && hidesNothing(tally, { ...before!, hits });
+  const earlier = Object.entries(before?.symptoms ?? {});
 
-  /** The series whose rate is measured, and which jobs count for that. */
-  function findSample(smallest: Series, state: RerunState) {
-    const ofSmallest = (job: RerunJob): boolean =>
-      job.series === smallest && !(job.phase === "shrinking" && isChosen(smallest));
-    const first = state.records.filter(ofSmallest);
-    const hasMovedOn = [...state.records, ...state.running].some(({ phase }) => phase === "whole");
-    const isGivenUp =
-      hasMovedOn || (!state.running.some(ofSmallest) && isRare(smallest, countResults(first)));
-    if (!isGivenUp) return { series: smallest, counts: ofSmallest, isGivenUp };
+  function findConfirming(tally: Tally): RerunProgress["confirming"] {
+    const [symptom, hits] = maxBy(earlier, ([, n]) => n) ?? [];
+    const needed = countNeeded(tally.failed === 0 ? before?.hits : hits);
+    return symptom && needed && !tally.symptoms[symptom] ? { symptom, needed } : undefined;
+  }
 
-    const counts = (job: RerunJob): boolean => job.phase === "whole";
-    return { series: findWhole(smallest), counts, isGivenUp };
+  function isDecided(tally: Tally): boolean {
+    const { failed, unknown, counted, all } = tally;
+    if (failed > 0) {
+      const wanted = failed >= ENOUGH_HITS ? RERUNS_MIN : MEASUREMENTS_MAX;
+      return counted >= Math.max(wanted, findConfirming(tally)?.needed ?? 0);
+    }
+    // No fix can be confirmed any more, but the violation may still show.
+    if (unknown > 0) return all >= RERUNS_MIN;
+    if (!countNeeded(before?.hits)) return counted >= MEASUREMENTS_MAX;
+    return isGone(tally, before!.hits) || counted >= CONFIRMATIONS_MAX;
   }
 
   /** Returns null if no rerun is wanted before one that is in progress has ended. */
-  function choose(state: RerunState): RerunJob | null {
-    if (!isCounting(state)) {
-      const proposal = shrinking.choose(state);
-      if (proposal !== undefined) return { series: proposal, phase: "shrinking" };
+  function choose(own?: string): Job | null {
+    if (!isCounting()) {
+      const series = chooseProposal(own);
+      if (series !== undefined) return { series, isShrinking: true };
       // The slow reruns may be those with the violation.
-      if (state.running.length > 0) return null;
+      if (running.length > 0 || listFailed().length === 0) return null;
     }
 
-    const smallest = findSmallest(state);
-    if (smallest === null) return null;
-
-    const { series, counts, isGivenUp } = findSample(smallest, state);
-    const tally = expectResults(state, counts);
-    const isEnough = isDecided(tally) || (!isGivenUp && isRare(smallest, tally));
-    return isEnough ? null : { series, phase: isGivenUp ? "whole" : "smallest" };
+    const job = findCounted();
+    const tally = count(job, true);
+    const isEnough = isDecided(tally) || (job.series !== whole && isRare(tally));
+    return isEnough || (own ?? job.series) !== job.series ? null : job;
   }
 
-  function describe(state: RerunState): RerunProgress {
-    const running = state.running.length;
-    if (!isCounting(state)) {
-      return { phase: "shrinking", tally: countResults(state.records), running };
-    }
-
-    const { counts } = findSample(findSmallest(state)!, state);
-    const tally = countResults(state.records.filter(counts));
-    if (needed !== null && tally.same === 0) return { phase: "confirming", tally, needed, running };
-
-    const fewest = Math.max(RERUNS_MIN, tally.all + ENOUGH_HITS - tally.same);
-    return { phase: "measuring", tally, needed: fewest, running };
+  function describeProgress(): RerunProgress {
+    const { steps } = measure(known.get(listFailed()[0] ?? whole)!);
+    const tally = isCounting() ? count(findCounted()) : countResults(records);
+    return isCounting() ? { tally, confirming: findConfirming(tally) } : { tally, steps };
   }
 
-  /** `isComplete` is false if the reruns were stopped while more were wanted. */
-  function conclude(state: RerunState, isComplete: boolean): RerunsResult {
-    const smallest = findSmallest(state);
-    if (smallest === null) {
-      const tally = countResults(state.records);
-      const status = tally.other > 0 ? "invalid" : "unknown";
-      return { status, series: trials, tally, measured: null, shortest: null };
-    }
-
-    const { series, counts, isGivenUp } = findSample(smallest, state);
-    const sample = state.records.filter(counts);
-    const tally = countResults(sample);
-    const ofSmallest = state.records.filter((one) => one.series === smallest);
-    const isMeasured = !isGivenUp && tally.same > 0;
-    const shortest = before
-      ? null
-      : {
-          series: smallest,
-          tally: isMeasured ? tally : countResults(ofSmallest),
-          hit: findHit(ofSmallest)!,
-        };
-    if (shortest !== null && tally.same === 0) {
-      return {
-        status: "invalid",
-        series: smallest,
-        tally: shortest.tally,
-        measured: null,
-        shortest,
-      };
-    }
-
-    // A part of a measurement is saved only if there is nothing else to go on from. If reruns were
-    // stopped, the quick ones are overrepresented.
-    const isWhole = isDecided(tally) && isComplete;
-    const isSaved = tally.same > 0 && (isWhole || (before === null && !hasWalks(trials)));
-    const measured = isSaved ? measureRate(series, sample, situations) : null;
-    const status = toValidity({
-      isViolated: tally.same + tally.other > 0,
-      isUndecided: !isWhole || !isFixed(tally),
-    });
-    return { status, series, tally, measured, shortest };
+  for (const record of input.earlier ?? []) {
+    // Choosing makes those series known that could come next.
+    choose();
+    if (known.has(record.series)) records.push(record);
   }
 
-  const isObsolete = (series: Series, state: RerunState): boolean =>
-    !isCounting(state) && shrinking.isObsolete(series, state);
-  return { choose, describe, conclude, isObsolete };
-}
-
-/**
- * Looks for the smallest series that shows the violation. A series fails only in some of its reruns,
- * so all proposals are tried side by side, and the first that fails replaces them by its own.
- */
-function planShrinking(trials: Series, input: RerunsInput, unify: Unify) {
-  const { resolved, prelude = [] } = input;
-  const measure = memoize((series: Series) => measureSeries(series, resolved));
-  const isSmaller = (one: Series, other: Series): boolean => {
-    const a = measure(one);
-    const b = measure(other);
-    return (a.steps - b.steps || a.requests - b.requests || a.actions - b.actions) < 0;
-  };
-
-  const complete = (proposal: Series): Series =>
-    unify([...prelude, ...giveEachNodeTurn(proposal, resolved)]);
-  const whole = complete(trials);
-
-  /** The first hit of the smallest series that has one. */
-  const findSmallestHit = ({ records }: RerunState) =>
-    records
-      .filter(({ result, phase }) => phase === "shrinking" && result === "same")
-      .reduce<RerunState["records"][number] | null>(
-        (best, hit) => (best === null || isSmaller(hit.series, best.series) ? hit : best),
-        null,
-      );
-
-  // A group of proposals is tried only when those before it are used up.
-  const propose = memoize(
-    (failed: { series: Series; finding?: { lastFaults?: readonly string[] } }) => {
-      const own = failed.series.slice(prelude.length);
-      const likely = proposeLikely(own, resolved, failed.finding?.lastFaults);
-      return [likely, ...proposeSmaller(own, resolved)].map((group) =>
-        group.map(complete).filter((one) => isSmaller(one, failed.series)),
-      );
+  const isComplete = await input.repeat({
+    isObsolete: (series) =>
+      !isCounting() && listFailed().some((failed) => compare(name(series), failed) >= 0),
+    take(own) {
+      input.onProgress?.(describeProgress());
+      const job = choose(own && name(own));
+      if (job !== null) running.push(job);
+      return job && known.get(job.series)!;
     },
+    finish(series, rerun) {
+      const index = running.findIndex((job) => job.series === name(series));
+      const job = running.splice(index, 1)[0]!;
+      if (rerun === null && !job.isShrinking) stopped++;
+      if (rerun === null) return true;
+
+      records.push({ ...job, ...requireNeeds(rerun, before?.needs ?? []) });
+      input.onRecord?.(records.at(-1)!);
+      // Reruns end after a violation with `failFast`, or if far too many of them do not count.
+      const { failed, missed, unknown, counted } = countResults(records);
+      return !(input.failFast && failed > 0) && missed + unknown < counted + RERUNS_MIN;
+    },
+  });
+
+  const job = findCounted();
+  const isMeasured = count(job).failed > 0 || before !== null;
+  const series = isMeasured ? job.series : listFailed()[0];
+  const sample = records.filter(
+    (one) => series === undefined || (one.series === series && !(isMeasured && one.isShrinking)),
   );
-  const original = { series: [...prelude, ...trials], finding: input };
+  const failed = sample.filter(({ result }) => result === "failed");
+  const needs = failed.length > 0 ? input.listNeeds(failed) : [];
+  const reruns = sample.map((rerun) => requireNeeds(rerun, needs));
+  const tally = countResults(reruns);
+  const trials = known.get(series ?? whole)!;
 
-  // A walk may fail rarely. Until it has failed again, all reruns go to its likeliest parts and to
-  // itself.
-  const listFirstGroups = (): readonly (readonly Series[])[] => {
-    const [likely = [], ...others] = propose(original);
-    return hasWalks(trials) ? [[...likely, whole]] : [likely, ...others, [whole]];
+  // A part of a measurement is better than none. Reruns that fail end sooner, so those that were
+  // stopped are taken to have passed.
+  const isWhole = isComplete && isMeasured && isDecided(count(job));
+  const measured: Failures = {
+    trials,
+    hits: tally.failed,
+    reruns: tally.counted + stopped,
+    missed: tally.missed,
+    symptoms: tally.symptoms,
+    needs,
+    allowsReuse: failed.some(({ isReused }) => isReused),
   };
-
-  // Each series has about the same budget of time, so a long one gets few reruns. That of all
-  // trials gets the larger budget of a measurement, because nothing is left to try after it.
-  const countTries = (series: Series, hasHit: boolean): number => {
-    const own = series.slice(prelude.length);
-    if (hasWalks(own) && hasHit) return WALK_TRIES;
-    if (hasWalks(own)) return series === whole ? 2 * RERUNS_MIN : RERUNS_MIN;
-
-    const budget = series === whole ? MEASUREMENTS_MAX : RERUNS_MIN;
-    return Math.max(2, budget / listEpisodes(own, resolved).length);
+  return {
+    status: toValidity({
+      isViolated: tally.failed > 0,
+      isUndecided: !isWhole || !before || !isGone(tally, before.hits),
+    }),
+    series: trials,
+    reruns,
+    tally,
+    measured: (before ? isWhole : isMeasured) && tally.failed > 0 ? measured : null,
+    gone: earlier.flatMap(([symptom, hits]) =>
+      isWhole && !tally.symptoms[symptom] && isGone(tally, hits) ? symptom : [],
+    ),
   };
-
-  function choose(state: RerunState): Series | undefined {
-    const hit = findSmallestHit(state);
-    const expect = (series: Series): Tally => expectResults(state, (job) => job.series === series);
-
-    // If there is only another violation, a long search for this one is not worth its time.
-    const isMisled = hit === null && !hasWalks(trials) && countResults(state.records).other > 0;
-    const isOpen = (series: Series): boolean => {
-      const { counted, all, other } = expect(series);
-      const tries = countTries(series, hit !== null);
-      return counted < tries && all < tries + RERUNS_MIN && (!isMisled || other > 0);
-    };
-    const countEffort = (series: Series): number =>
-      hasWalks(series) ? (expect(series).all + 1) * measure(series).steps : expect(series).all;
-
-    const groups = hit === null ? listFirstGroups() : propose(hit);
-    const open = groups.map((group) => group.filter(isOpen)).find(({ length }) => length > 0);
-    return open && minBy(open, countEffort);
-  }
-
-  /** Other reruns of the smallest series go on, because they count for its rate. */
-  function isObsolete(series: Series, state: RerunState): boolean {
-    const smallest = findSmallestHit(state)?.series;
-    return smallest !== undefined && series !== smallest && !isSmaller(series, smallest);
-  }
-  return { choose, isObsolete, findHit: findSmallestHit };
 }
 
-/**
- * Makes each of the situations an aim of the series, unless some hit has shown that the violation
- * does without it. Reruns that lack an aim do not count, neither now nor after a fix.
- */
-function measureRate(
-  series: readonly Trial[],
-  reruns: readonly Rerun[],
-  situations: readonly SituationId[],
-): MeasuredRate {
-  const hits = reruns.filter(({ result }) => result === "same");
-  // A takeover may be too quick for the probes. If both sides wrote where they must not, there was one.
-  const isSplit =
-    !situations.includes("conflict") && hits.some((hit) => hit.situations?.includes("conflict"));
-  const aims = situations.filter(
-    (id) => (id === "failover" && isSplit) || hits.every((hit) => hit.situations?.includes(id)),
-  );
-  const lacking = reruns.filter(
-    (one) => one.result === "passed" && !aims.every((id) => one.situations?.includes(id)),
-  ).length;
+/** A rerun that has passed without one of these is missed. */
+function requireNeeds(rerun: Rerun, needs: readonly string[]): Rerun {
+  const lacking = needs.find((need) => !rerun.seen.includes(need));
+  if (rerun.result !== "passed" || lacking === undefined) return rerun;
 
-  const { counted, missed } = countResults(reruns);
-  const trials = series.with(series.length - 1, { ...series.at(-1)!, aims });
-  return { trials, hits: hits.length, reruns: counted - lacking, missed: missed + lacking };
+  const what = nameSituation(lacking) ?? `a ${lacking} took effect`;
+  return { ...rerun, result: "missed", because: `It did not happen again that ${what}.` };
 }
 
 /**
  * Whether the reruns that do not count are too few to hide the violation. A change may make the
  * store stop answering exactly where it used to answer wrongly. The reruns that would have shown
  * the violation then have no verdict, or miss their situation, and the others pass as they always
- * did. So every rerun needs a verdict, and more must pass than before.
+ * did. So every rerun needs a verdict, and more must count than have passed before.
  */
-function hidesNothing({ unknown, missed, all }: Tally, before: MeasuredRate): boolean {
+function hidesNothing({ unknown, missed, all }: Tally, before: Failures): boolean {
   const earlier = { bad: before.hits + before.missed, all: before.reruns + before.missed };
   // The reruns go on after each miss, which gives luck another chance.
   return unknown === 0 && (missed + 1) * computeLuck(earlier, { bad: missed, all }) <= RISK;
@@ -436,7 +347,7 @@ function hidesNothing({ unknown, missed, all }: Tally, before: MeasuredRate): bo
  * Counts the reruns without the violation that it takes to confirm a fix. Null if that takes too
  * many.
  */
-export function countConfirmations({ hits, reruns }: Pick<MeasuredRate, "hits" | "reruns">) {
+export function countConfirmations({ hits, reruns }: Pick<Failures, "hits" | "reruns">) {
   for (let all = RERUNS_MIN; all <= CONFIRMATIONS_MAX; all++) {
     if (computeLuck({ bad: hits, all: reruns }, { bad: 0, all }) <= RISK) return all;
   }
@@ -450,12 +361,14 @@ export function countConfirmations({ hits, reruns }: Pick<MeasuredRate, "hits" |
 function computeLuck(earlier: Record<"bad" | "all", number>, later: typeof earlier): number {
   const bad = earlier.bad + later.bad;
   let ways = 0;
-  for (let i = 0; i <= later.bad; i++) ways += choose(later.all, i) * choose(earlier.all, bad - i);
-  return ways / choose(earlier.all + later.all, bad);
+  for (let i = 0; i <= later.bad; i++) {
+    ways += countWays(later.all, i) * countWays(earlier.all, bad - i);
+  }
+  return ways / countWays(earlier.all + later.all, bad);
 }
 
 /** The binomial coefficient: the number of ways to choose k of n. */
-function choose(n: number, k: number): number {
+function countWays(n: number, k: number): number {
   let ways = 1;
   for (let i = 0; i < k; i++) ways *= (n - i) / (i + 1);
   return ways;

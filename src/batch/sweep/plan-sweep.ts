@@ -13,13 +13,12 @@ import {
 } from "../../config/options.js";
 import { withoutFaults } from "../../config/possible-faults.js";
 import { configureCluster, resolveTest, withSeed } from "../../config/resolve-test.js";
-import type { Guarantees } from "../../core/guarantees.js";
 import { quoteArgument } from "../../core/quote-argument.js";
 import type { ResolvedTest, TestSource } from "../../core/resolved-test.js";
 import { hideInCommand, hideInOptions } from "../../core/secrets.js";
 import { isRegister } from "../../core/test-spec.js";
 import { UsageError } from "../../core/usage-error.js";
-import { duration, type Given, integer, parseValue } from "../../option.js";
+import type { Given } from "../../option.js";
 import { createCast } from "../../plan/cast.js";
 import { buildFailures } from "../../plan/mixes.js";
 import { PLANNED_KINDS } from "../../plan/named-trials.js";
@@ -30,7 +29,7 @@ import { DEFAULT_STORE_NODES } from "../../reference/settings.js";
 import { WHOLE } from "../../search/part.js";
 import { joinShares, type SubjectShare } from "../../search/subjects.js";
 import { WORKLOADS } from "../../workload/presets.js";
-import { WALKING_TIME } from "../ci/select-tests.js";
+import { readSearchFlags, WALKING_TIME } from "../ci/select-tests.js";
 import { findUnfinished } from "../ci/suite-results.js";
 import {
   combineSettings,
@@ -87,26 +86,10 @@ export const SHARES = {
   moreDown: "more nodes down",
 } as const;
 
-export const nameShare = ({ index }: Pick<PlannedSetting, "index">, name: string): string =>
+export const nameShare = ({ index }: { readonly index: number }, name: string): string =>
   `${index}: ${name}`;
 
-export interface PlannedSetting {
-  readonly index: number;
-  /** The options in which the settings differ, without secrets. */
-  readonly values: Setting;
-  /** Such as `R=2 W=2`. */
-  readonly name: string;
-  /** Its test with faults. It expects what the user does, or else what the database promises. */
-  readonly resolved: ResolvedTest;
-  /** The checks that it must pass besides, because the user expects nothing. */
-  readonly goal: readonly CheckName[];
-  /** The checks that only the table needs. */
-  readonly shown: readonly CheckName[];
-  readonly guarantees: Guarantees;
-  readonly shares: readonly SubjectShare[];
-  readonly untested: readonly Remark[];
-}
-
+export type PlannedSetting = NonNullable<ReturnType<typeof planSetting>>;
 export type PlannedSweep = Awaited<ReturnType<typeof planSweep>>;
 
 /**
@@ -120,11 +103,12 @@ export async function planSweep(
   log: (line: string) => void,
 ) {
   const problems: string[] = [];
-  const readInteger = (name: string, min: number, max: number) =>
-    parseValue(`--${name}`, flags[name], integer({ min, max }), problems);
-  const runs = readInteger("runs", 1, 10_000) ?? 1;
-  const jobs = readInteger("jobs", 1, 64) ?? null;
-  const givenSeed = readInteger("seed", 0, 2 ** 32 - 1);
+  const {
+    runs = 1,
+    jobs,
+    seed: givenSeed,
+    forMs: givenMs,
+  } = readSearchFlags({ ...flags, for: flags["for"] ?? WALKING_TIME }, problems);
   const seed =
     givenSeed ??
     findUnfinished(flags.out ?? "runs", "sweep", WHOLE)?.header.seed ??
@@ -156,8 +140,7 @@ export async function planSweep(
 
   // A simulation that runs only what a recommendation needs has the same result on every machine.
   const isSimulated = settings.every(({ resolved }) => resolved.test.simulated);
-  const time = flags["for"] ?? (isSimulated ? "0" : WALKING_TIME);
-  const forMs = parseValue("--for", time, duration({ min: 0, max: 86_400 }, "s"), problems) ?? 0;
+  const forMs = isSimulated && flags["for"] === undefined ? 0 : givenMs!;
   if (problems.length > 0) throw new UsageError("invalid options:", problems);
 
   if (Object.keys(usual).length > 0) {
@@ -230,9 +213,9 @@ const needsRate = ({ test, loaded, database }: ResolvedTest): boolean =>
 /** Returns null after it has passed the problems of the setting to `refuse`. */
 function planSetting(
   source: TestSource,
-  { index, values, runs }: Pick<PlannedSetting, "index" | "values"> & { readonly runs: number },
+  { index, values, runs }: { index: number; values: Setting; runs: number },
   refuse: (problem: string) => void,
-): PlannedSetting | null {
+) {
   const resolve = (loaded: TestSource): ResolvedTest | null => {
     const resolved = resolveTest(loaded);
     if (!resolved.ok) resolved.problems.forEach(refuse);
@@ -270,7 +253,7 @@ function planSetting(
       return { resolved: { ...seeded, test: { ...seeded.test, nemesis, limits } } };
     },
   });
-  const shares = [
+  const shares: readonly SubjectShare[] = [
     // A limit on outages would be met without a fault, so the figures decide no limit.
     runWhole(SHARES.figures, figures, runs),
     ...(load ? [runWhole(SHARES.load, load, 1, load.test.limits)] : []),
@@ -286,10 +269,15 @@ function planSetting(
   const ofTable: readonly CheckName[] = hasRegisters ? ["linearizable", "fresh", "durable"] : [];
   return {
     index,
+    /** The options in which the settings differ, without secrets. */
     values,
+    /** Such as `R=2 W=2`. */
     name: formatSettingShort(values),
+    /** Its test with faults. It expects what the user does, or else what the database promises. */
     resolved,
+    /** The checks that it must pass besides, because the user expects nothing. */
     goal,
+    /** The checks that only the table needs. */
     shown: ofTable.filter((check) => ![...test.expectedChecks, ...goal].includes(check)),
     // Of the other faults, kvtest chooses only those that the database promises to survive.
     guarantees: database.guarantees(

@@ -17,7 +17,7 @@ import {
   type SearchRecord,
   type Speed,
 } from "../../search/records.js";
-import { findUntestedPromise } from "../ci/run-tests.js";
+import { findUntestedPromise } from "../ci/run-test.js";
 import { nameShare, type PlannedSetting, SHARES } from "./plan-sweep.js";
 import type { Setting } from "./settings.js";
 
@@ -70,6 +70,12 @@ const listScores = ({ summary }: ClusterRecord): readonly Score[] =>
   summary?.outline.scorecard ?? [];
 const listViolated = (cluster: ClusterRecord): readonly Score[] =>
   listScores(cluster).filter(({ status }) => status === "invalid");
+const violates = (cluster: ClusterRecord, name: string): boolean =>
+  listViolated(cluster).some((score) => score.name === name);
+
+/** Whether a setting must pass this check, which is then not only there for the table. */
+const isNeeded = ({ shown }: PlannedSetting, { isExpected, checker }: Score): boolean =>
+  isExpected && !shown.some((check) => check === checker);
 
 /**
  * Reads the records of one setting as evidence. A cluster also expects what only the table needs, and
@@ -78,12 +84,10 @@ const listViolated = (cluster: ClusterRecord): readonly Score[] =>
 export function reviewRecords(setting: PlannedSetting, all: readonly SearchRecord[]) {
   const own = all.filter((record) => record.setting === setting.index);
   const raw = listClusterRecords(own);
-  const isNeeded = ({ isExpected, checker }: Score): boolean =>
-    isExpected && !setting.shown.some((check) => check === checker);
   const violated = raw.flatMap(listViolated);
   const isOpen = (score: Score): boolean =>
     score.status === "unknown" &&
-    isNeeded(score) &&
+    isNeeded(setting, score) &&
     !violated.some(({ name }) => name === score.name);
 
   const clusters = raw.map((cluster): ClusterRecord => {
@@ -98,10 +102,7 @@ export function reviewRecords(setting: PlannedSetting, all: readonly SearchRecor
 
   // The first violation of a kind may cut its cluster short. Its trials are then simply made again.
   const isFirstToRefute = (i: number): boolean =>
-    listViolated(raw[i]!).some(
-      ({ name }) =>
-        raw.findIndex((one) => listViolated(one).some((score) => score.name === name)) === i,
-    );
+    listViolated(raw[i]!).some(({ name }) => raw.findIndex((one) => violates(one, name)) === i);
   const dropped = clusters.filter(({ status }, i) => status === "unknown" && isFirstToRefute(i));
   const wholes = clusters.filter(({ whole }) => whole !== undefined);
   const shares = setting.shares.filter((share) => !("draw" in share));
@@ -124,7 +125,7 @@ export function reviewRecords(setting: PlannedSetting, all: readonly SearchRecor
     violated,
     survives,
     /** Why it cannot be recommended, whatever else it shows. */
-    missed: violated.find(isNeeded),
+    missed: violated.find((score) => isNeeded(setting, score)),
     failure: raw.find(({ summary }) => summary?.problem?.status === "invalid")?.summary?.problem,
     /** A whole run that says why walks would be in vain, as when the nodes do not start. */
     undecided: wholes.find((one) => one.status === "unknown" && listViolated(one).length === 0),
@@ -155,12 +156,11 @@ export function summarizeSetting(
   all: readonly SearchRecord[],
 ): SettingSummary {
   const { resolved, values, goal, guarantees } = setting;
-  const own = all.filter((record) => record.setting === setting.index);
-  const raw = listClusterRecords(own);
+  const raw = listClusterRecords(all).filter((record) => record.setting === setting.index);
   // A cluster that was interrupted counts only for its violations.
   const { shares, records, wholes, survives, missed, failure, undecided } = reviewRecords(
     setting,
-    keepSettled(own),
+    keepSettled(all),
   );
   const measuring = wholes.filter(
     ({ whole, status }) =>
@@ -189,11 +189,9 @@ export function summarizeSetting(
   const properties = uniqBy(raw.flatMap(listScores), ({ name }) => name).map((first): Property => {
     const { name, checker } = first;
     const isExpected =
-      goal.length > 0
-        ? goal.some((check) => check === checker)
-        : first.isExpected && !setting.shown.some((check) => check === checker);
+      goal.length > 0 ? goal.some((check) => check === checker) : isNeeded(setting, first);
     const promise = findGuarantee(first, guarantees);
-    const refuting = raw.filter((one) => listViolated(one).some((score) => score.name === name));
+    const refuting = raw.filter((one) => violates(one, name));
     if (refuting.length > 0) {
       const example = refuting.find(({ summary }) => summary?.dir)?.summary?.dir ?? undefined;
       return {

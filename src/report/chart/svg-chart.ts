@@ -37,7 +37,7 @@ export const CHART_CONFIG = {
   text: { color: "var(--ink)", fontSize: 12 },
 } as const;
 
-export const CHART_COLOURS = [
+const CHART_COLOURS = [
   "var(--write)",
   "var(--bad)",
   "var(--warn)",

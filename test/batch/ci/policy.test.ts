@@ -1,6 +1,5 @@
 import { describe, expect, test } from "vitest";
-import { formatAnnotations, formatSummary } from "../../../src/batch/ci/github.js";
-import { formatJunit } from "../../../src/batch/ci/junit.js";
+import { formatAnnotations, formatJunit, formatSummary } from "../../../src/batch/ci/ci-servers.js";
 import type { TestResult } from "../../../src/batch/ci/policy.js";
 import {
   type Attempt,
@@ -52,6 +51,7 @@ const attempt = (over: Partial<Attempt>): Attempt => ({
   outcome: "pass",
   because: "fine",
   details: [],
+  story: [],
   logged: [],
   tookMs: 1500,
   ...over,
@@ -96,7 +96,9 @@ test.each([
 
 test("JUnit XML has the failure that a node logged in an attempt before the pass", () => {
   const attempts = [attempt({ outcome: "unknown", logged: ["n1 panicked"] }), attempt({})];
-  expect(formatJunit("suite", [result({ attempts })])).toContain("<system-err>n1 panicked<");
+  expect(formatJunit("suite", [result({ attempts })], () => "")).toContain(
+    "<system-err>n1 panicked<",
+  );
 });
 
 const NASTY = `</testsuite>]]>&"'|\n\u0000%: <img src=x onerror=alert(1)>`;
@@ -130,7 +132,7 @@ const results: readonly TestResult[] = [
 ];
 
 test("JUnit XML counts failures, errors and flaky tests, and escapes messages", () => {
-  const xml = formatJunit("kvtest.config.ts", results);
+  const xml = formatJunit("kvtest.config.ts", results, ({ because }) => because);
   expect(xml).toContain('tests="4" failures="1" errors="1" skipped="0" time="7.500"');
   expect(xml).toContain('<flakyFailure type="fail" message="p99: 7 ms"/>');
   expect(xml).toContain('<error type="unknown" message="the budget ran out">');
@@ -158,11 +160,12 @@ test("annotations are single lines with the position of the test, and exclude pa
   );
 });
 
-test("the job summary has one row per test, with escaped cells", () => {
-  const rows = formatSummary("suite", results)
-    .split("\n")
-    .filter((line) => line.startsWith("| "));
-  expect(rows).toHaveLength(5 + 1);
-  expect(rows.join("")).not.toContain("<img");
-  for (const row of rows) expect(row.replaceAll("\\|", "").match(/\|/g)).toHaveLength(5);
+test("the job summary is a block of code, which no output of a database can end", () => {
+  const [title, , ...lines] = formatSummary(["pass", `${NASTY}\r\`\`\``])
+    .trimEnd()
+    .split("\n");
+
+  expect([title, lines[0]]).toEqual(["## kvtest", "    pass"]);
+  expect(lines.filter((line) => !line.startsWith("    "))).toEqual([]);
+  expect(lines.join("")).not.toContain("\r");
 });

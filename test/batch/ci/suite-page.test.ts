@@ -32,7 +32,7 @@ test("an interrupted suite is not shown as a pass, and lists the tests that did 
   const page = writePage({ interrupted: true });
   expect(page).toMatch(/<h1 class="unknown">.*1 not finished/);
   expect(page).toContain("The suite was interrupted.");
-  expect(page).toContain('<th scope="row">&lt;img&gt;');
+  expect(page).toContain("the results of &quot;&lt;img&gt;&quot;");
 });
 
 test("passes do not make an interrupted suite valid", () => {
@@ -58,14 +58,14 @@ test("a page that cannot be written is a warning", () => {
   `);
 });
 
-test("the page shows the details of a violation, and also the reason of any other failure", () => {
+test("the page shows the story of a violation, or else the reason of a failure, and folds the details", () => {
   const { attempts, ...result } = describeFailure("the reason", "<img>");
   const failed = { ...attempts[0]!, outcome: "fail", details: ["the details"] } as const;
-  const listShown = (verdict: "valid" | "invalid") =>
+  const listShown = (story: string[]) =>
     writePage({
-      results: [{ ...result, outcome: "fail", attempts: [{ ...failed, verdict }] }],
-    }).match(/the (reason|details)/g);
+      results: [{ ...result, outcome: "fail", attempts: [{ ...failed, story }] }],
+    }).match(/the (reason|story|details)|<details>/g);
 
-  expect(listShown("invalid")).toEqual(["the details"]);
-  expect(listShown("valid")).toEqual(["the reason", "the details"]);
+  expect(listShown(["the story"])).toEqual(["the story", "<details>", "the details"]);
+  expect(listShown([])).toEqual(["the reason", "<details>", "the details"]);
 });
