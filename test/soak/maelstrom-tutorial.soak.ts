@@ -28,7 +28,6 @@ const FAILURES = [
   [2, STORM],
   [1, /n\d never got \d+ elements? \(/],
   [1, /n\d never got \d+ elements? \(/],
-  [0, /challenge 3d: target missed: [\d.]+ messages per operation/],
 ] as const;
 
 const dir = freshDir();
@@ -91,9 +90,12 @@ test("each step of the tutorial fails as described, and the next one repairs it"
     expect(blocks[i + 1]?.text.replaceAll(/\s+/g, " ")).toMatch(message);
   }
   expect(step).toBe(FAILURES.length);
-  const fast = await run(command, 1);
-  expect(fast.exitCode, output(fast)).toBe(0);
-  expect(output(fast)).toMatch(/ [12]\d\.\d messages between nodes per operation/);
+  const repaired = await run(command, 1);
+  expect(repaired.exitCode, output(repaired)).toBe(0);
+
+  const large = "--node-count 25 --rate 100 --time-limit 5 --latency 100";
+  const timed = await run(command.replace(/--node-count.*/, large), 1);
+  expect(output(timed)).toMatch(/challenge 3d: target missed: [\d.]+ messages per operation/);
 });
 
 test("no process is left behind", () => {
