@@ -295,6 +295,9 @@ const readStatus = (thread: string): string =>
 
 export const isUntraced = (thread: string): boolean => /^TracerPid:\s0$/m.test(readStatus(thread));
 
+/** Whether the thread runs, waits for a processor or waits for the disk. */
+export const isBusy = (thread: string): boolean => /^State:\s[RD]/m.test(readStatus(thread));
+
 /** Whether SIGKILL is pending, which is the ninth bit of the pending signals. */
 const isKilled = ({ pid }: ProcessId): boolean =>
   /^ShdPnd:\s\w+[13579bdf]\w\w$/m.test(readStatus(`/proc/${pid}`));

@@ -17,6 +17,7 @@ import {
   CALLS,
   DETACH_MAX_MS,
   formatDelay,
+  isBusy,
   isUntraced,
   listThreads,
   STRACE,
@@ -111,6 +112,15 @@ export async function watchSyncs(
     }
   });
 
+  // strace never shows a call that had begun before it attached. That call is over once the thread
+  // has been seen to stop or to sleep.
+  const settled = new Set<string>();
+  const haveAllSettled = (): boolean => {
+    const threads = listThreads(processes);
+    for (const thread of threads) if (!isBusy(thread)) settled.add(thread);
+    return threads.every((thread) => settled.has(thread));
+  };
+
   // The trace must go on exactly where the list ends. While strace is stopped, no new call begins.
   const listAtRest = async (): Promise<ProgramFiles | null> => {
     processes = await listProcesses();
@@ -119,7 +129,7 @@ export async function watchSyncs(
     strace.kill("SIGSTOP");
     try {
       const stopped = await poll(STRACE_WAIT_MS, () => findStopped(strace.pid!), REAL_TIME, 1);
-      if (stopped === null) return null;
+      if (stopped === null || !haveAllSettled()) return null;
 
       // Between two turns, the event loop reads all that strace has printed.
       await nextTurn();

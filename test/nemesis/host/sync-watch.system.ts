@@ -142,12 +142,15 @@ test.runIf(hasRings)(
 );
 
 test("a program that writes all the time is followed too", async () => {
+  // A sync promises only the writes that have returned. The size of the file may show one more.
   const keepWriting = `
+written = 3
 def write():
-  while True: os.write(f, b"x")
+  global written
+  while True: written += os.write(f, b"x")
 ${OPEN}; os.lseek(f, 3, 0); threading.Thread(target=write).start()`;
   const syncAndGoOn = `
-synced = os.path.getsize("log"); os.fsync(f); atMost = os.path.getsize("log")
+synced = written; os.fsync(f); atMost = os.path.getsize("log")
 with open("sizes", "w") as sizes: sizes.write(f"{synced} {atMost}"); sizes.flush(); os.fsync(sizes)
 while os.path.getsize("log") <= atMost + 1: pass`;
 
