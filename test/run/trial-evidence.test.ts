@@ -107,7 +107,12 @@ test("a trial that lacks some of its many writes says so", async () => {
     awaitWrites(1250, 50),
   ]);
   expect(find("left-out")!.value).toMatchObject({
-    untested: [{ what: "outages", why: expect.stringMatching(/only \d+ of 1,250 writes/) }],
+    untested: [
+      {
+        what: '1,250 writes in the trial "outages"',
+        why: expect.stringMatching(/only \d+ of 1,250 writes/),
+      },
+    ],
   });
 });
 
