@@ -37,15 +37,6 @@ export const CHART_CONFIG = {
   text: { color: "var(--ink)", fontSize: 12 },
 } as const;
 
-const CHART_COLOURS = [
-  "var(--write)",
-  "var(--bad)",
-  "var(--warn)",
-  "var(--fault)",
-  "var(--good)",
-  "var(--tail)",
-];
-
 /** A chart that can be drawn at any width. */
 export interface Chart {
   /** A name that is unique within the page. */
