@@ -68,9 +68,9 @@ export function traceViolation(violation: Violation, source: TraceSource): Trace
 
   const requests = operations.flatMap((operation) => listRequests(operation, source.exchanges));
   const { story } = source;
-  const told = story === undefined ? null : { from: story.steps[0]!.time, to: story.endTime };
+  const storySpan = story === undefined ? null : { from: story.steps[0]!.time, to: story.endTime };
   // Without operations, only the story says which time matters.
-  const walk = story?.isWalk || operations.length === 0 ? told : null;
+  const walk = story?.isWalk || operations.length === 0 ? storySpan : null;
   const { lines, omitted } =
     operations.length === 0 && walk === null
       ? { lines: [], omitted: 0 }
@@ -84,9 +84,9 @@ export function traceViolation(violation: Violation, source: TraceSource): Trace
       .map((line) => ({ ...line, text: shortenText(line.text, names) }))
       .toSorted((a, b) => a.time - b.time),
     newLines:
-      told === null
+      storySpan === null
         ? []
-        : findNewLines(told, operations, source.logs).map((line) => ({
+        : findNewLines(storySpan, operations, source.logs).map((line) => ({
             ...line,
             text: shortenText(line.text, names),
           })),

@@ -33,7 +33,7 @@ function* auditCompleteness(
   steps: readonly StoryStep[],
   proof: readonly number[],
 ): Statements {
-  const told = steps.map(({ faults }) => sentenceText(faults));
+  const stepTexts = steps.map(({ faults }) => sentenceText(faults));
   const events = steps.flatMap((step) => step.events);
   const end = Math.max(steps.at(-1)!.index, ...events.map(({ index }) => index));
 
@@ -47,12 +47,12 @@ function* auditCompleteness(
     const isNamed =
       listPhrases(step).some(({ id }) => id === event.fault) ||
       / \d+ times/.test(sentenceText(step.faults));
-    yield state("story: every fault", isNamed, { told, event });
+    yield state("story: every fault", isNamed, { stepTexts, event });
   }
 
   const requests = truth.requests.filter(({ from, f }) => proof.includes(from) && f !== "dump");
   const isWhole = requests.every(({ from }) => events.some(({ operation }) => operation === from));
-  yield state("story: whole proof", isWhole, { told, proof });
+  yield state("story: whole proof", isWhole, { stepTexts, proof });
 }
 
 /** A named fault had begun by its step, and did to the nodes what is said. */

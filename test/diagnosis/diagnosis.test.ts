@@ -229,7 +229,7 @@ test("a race is said to come before any fault only if it did, since a fault may 
   expect(alone!.circumstances).not.toMatch(/any fault|no fault/);
 });
 
-test("a proof that spans several trials is told from the first of them, with the faults of all", () => {
+test("a proof that spans several trials is described from the first of them, with the faults of all", () => {
   const [acquire, release] = ["acquire", "release"].map(
     (f) => (owner: number) =>
       ["invoke", "ok"].map((type) => {

@@ -80,7 +80,7 @@ test("a delete is called a delete, in the story and in the diagram", () => {
   expect(text).not.toMatch(/write (of )?nil/);
 });
 
-test("a crash is told once, with the faults before it and the end of the log", () => {
+test("a crash is reported once, with the faults before it and the end of the log", () => {
   const exit = { node: "n2", status: "exit code 2", log: ["panic: no leader"] };
   const { history } = recordRun([
     [write("n1", "x", 1), isolate("partition 1", "n1"), read("n2", "x", 1)],

@@ -97,7 +97,8 @@ export function proposeLikely(
   });
 
   // A write is mostly lost soon after it was made, and a read mostly goes wrong for a recent cause.
-  const [from = 0, to = parts.length - 1] = [inProof[0], inProof.at(-1)];
+  const from = inProof[0] ?? 0;
+  const to = inProof.at(-1) ?? parts.length - 1;
   const windows = [from, to].flatMap((index) => [
     parts.slice(Math.max(0, index - 1), index + 3),
     parts.slice(Math.max(0, index - 2), index + 1),
