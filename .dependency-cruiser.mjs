@@ -14,7 +14,9 @@ const LAYERS = [
   ["src/config"],
   ["src/harness"],
   ["src/search"],
-  ["src/batch", "src/setup"],
+  ["src/rerun"],
+  ["src/gate", "src/setup"],
+  ["src/sweep"],
   ["src/library"],
   ["src/build", "src/build-types", "src/cli", "src/index", "src/vitest", "src/worker"],
 ];

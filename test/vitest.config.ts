@@ -36,7 +36,8 @@ const PURE_TESTS = [
  */
 const LONG_FILES = [
   "test/audit/*.test.ts",
-  "test/batch/{draw-test,lucky-reruns,planted}.test.ts",
+  "test/gate/{draw-test,planted}.test.ts",
+  "test/rerun/lucky-reruns.test.ts",
   "test/database/smoke-test.test.ts",
   "test/nemesis/ineffective-faults.test.ts",
   "test/reference/simulated-run.test.ts",

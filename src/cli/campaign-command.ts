@@ -4,15 +4,11 @@
  */
 
 import { Command } from "commander";
-import {
-  CAMPAIGN_TIME,
-  type CampaignOptions,
-  selectCampaign,
-} from "../batch/campaign/select-campaign.js";
-import { SWEPT_OPTIONS } from "../batch/sweep/settings.js";
+import { SWEPT_OPTIONS } from "../config/axes.js";
 import { findSuiteFile } from "../config/read-file.js";
 import { listsTests } from "../config/suite.js";
 import { quoteArgument } from "../core/quote-argument.js";
+import { CAMPAIGN_TIME, type CampaignOptions, selectCampaign } from "../gate/campaign.js";
 import { addResultOptions, mergeIfAsked } from "./ci-command.js";
 import { UsageError } from "./exit.js";
 import { addProjectDatabase, listGivenOptions } from "./given-options.js";

@@ -7,8 +7,8 @@
 
 import { Command } from "commander";
 import { uniqBy } from "es-toolkit";
-import { listTrials, selectSuite, WALKING_TIME } from "../batch/ci/select-tests.js";
 import { SUITE_FILES } from "../config/read-file.js";
+import { listTrials, selectSuite, WALKING_TIME } from "../gate/select-tests.js";
 import { UsageError } from "./exit.js";
 import { allowOnly } from "./given-options.js";
 import type { CiFlags } from "./run-ci.js";

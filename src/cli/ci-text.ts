@@ -12,10 +12,10 @@ import {
   listSituationLines,
   listUnreached,
 } from "../../checker/run/situations.js";
-import { type Attempt, listLogged, type TestResult } from "../batch/ci/policy.js";
 import { escapeInvisible } from "../diagnosis/format.js";
 import type { Outline } from "../diagnosis/outline.js";
 import { RUN_FILES } from "../directory/files.js";
+import { type Attempt, listLogged, type TestResult } from "../gate/test-result.js";
 import { describeNextStep } from "./pages.js";
 import {
   formatAnswers,

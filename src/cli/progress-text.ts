@@ -2,8 +2,8 @@
 
 import { relative, resolve } from "node:path";
 import { formatCount } from "../../checker/base/text.js";
-import type { RerunProgress } from "../batch/shrink/reruns.js";
 import { abbreviateList } from "../diagnosis/outline.js";
+import type { RerunProgress } from "../rerun/reruns.js";
 import type { SearchProgress } from "../search/search.js";
 
 /** So much is left of a line of progress after its time and its counts. */

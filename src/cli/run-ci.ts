@@ -2,16 +2,16 @@
 
 import { appendFileSync, mkdirSync } from "node:fs";
 import { basename, dirname, resolve } from "node:path";
-import { formatAnnotations, formatJunit, formatSummary } from "../batch/ci/ci-servers.js";
-import { mergeParts } from "../batch/ci/merge-parts.js";
-import { describeFailure, judgeSuite, type TestResult } from "../batch/ci/policy.js";
-import type { EndedSuite } from "../batch/ci/run-suite.js";
-import type { SelectedSuite, SelectionOptions } from "../batch/ci/select-tests.js";
-import { type FinishedSuite, renderSuite } from "../batch/ci/suite-page.js";
 import { findSuiteFile } from "../config/read-file.js";
 import { recordInput, requireNoInput } from "../core/inputs.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import { writeOutput } from "../directory/create-run.js";
+import { formatAnnotations, formatJunit, formatSummary } from "../gate/junit.js";
+import { mergeParts } from "../gate/merge-parts.js";
+import { type FinishedSuite, renderSuite } from "../gate/page.js";
+import type { EndedSuite } from "../gate/run-suite.js";
+import type { SelectedSuite, SelectionOptions } from "../gate/select-tests.js";
+import { describeFailure, judgeSuite, type TestResult } from "../gate/test-result.js";
 import { describeRunError } from "../harness/worker.js";
 import { runSuite } from "../library/suite.js";
 import { formatSuiteNotes, formatTestResult } from "./ci-text.js";

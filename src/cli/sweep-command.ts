@@ -9,21 +9,14 @@ import { join } from "node:path";
 import { Command } from "commander";
 import { difference } from "es-toolkit";
 import { formatList, wrap } from "../../checker/base/text.js";
-import { WALKING_TIME } from "../batch/ci/select-tests.js";
-import {
-  KEYS,
-  MEASURING_TIME,
-  planSweep,
-  RATE,
-  type SweepFlags,
-  WORKLOAD,
-} from "../batch/sweep/plan-sweep.js";
-import { formatSetting, SWEEP_FILES, SWEPT_OPTIONS } from "../batch/sweep/settings.js";
-import type { SweepReport } from "../batch/sweep/sweep-report.js";
-import { describeSweep, formatSweepTable } from "../batch/sweep/sweep-text.js";
+import { formatSetting, SWEEP_FILES, SWEPT_OPTIONS } from "../config/axes.js";
 import { escapeInvisible } from "../diagnosis/format.js";
 import { abbreviateUntested } from "../diagnosis/outline.js";
+import { WALKING_TIME } from "../gate/select-tests.js";
 import { runSweep } from "../library/sweep.js";
+import { KEYS, MEASURING_TIME, planSweep, RATE, type SweepFlags, WORKLOAD } from "../sweep/plan.js";
+import type { SweepReport } from "../sweep/report.js";
+import { describeSweep, formatSweepTable } from "../sweep/table.js";
 import { EXIT, exitCodeOf } from "./exit.js";
 import { addProjectDatabase, allowOnly } from "./given-options.js";
 import { ProgressLine } from "./progress-line.js";

@@ -1,12 +1,12 @@
 /** The library's form of `kvtest ci`. */
 
 import type { Validity } from "../../checker/verdict.js";
-import type { TestResult } from "../batch/ci/policy.js";
-import { listLogged } from "../batch/ci/policy.js";
-import type { EndedSuite, SuiteDisplay } from "../batch/ci/run-suite.js";
-import type { SelectedSuite } from "../batch/ci/select-tests.js";
 import { UsageError } from "../core/usage-error.js";
 import type { SuiteViolation } from "../diagnosis/defect-summary.js";
+import type { EndedSuite, SuiteDisplay } from "../gate/run-suite.js";
+import type { SelectedSuite } from "../gate/select-tests.js";
+import type { TestResult } from "../gate/test-result.js";
+import { listLogged } from "../gate/test-result.js";
 import type { Duration } from "../option.js";
 import { type CallOptions, collectWarnings, requireKnownOptions, requireUnits } from "./options.js";
 import { nameScores, type Scored } from "./scores.js";
@@ -92,7 +92,7 @@ export async function runSuite(
   const selected = display && typeof suite === "object" ? suite : await readSuite(suite, options);
 
   // Every file with a definition imports the library, and most need no suites.
-  const { runSelectedSuite } = await import("../batch/ci/run-suite.js");
+  const { runSelectedSuite } = await import("../gate/run-suite.js");
   const ended = await runSelectedSuite(selected, {
     ...display,
     out,
@@ -121,7 +121,7 @@ async function readSuite(file: unknown, options: RunSuiteOptions): Promise<Selec
     ]);
   }
 
-  const { selectSuite } = await import("../batch/ci/select-tests.js");
+  const { selectSuite } = await import("../gate/select-tests.js");
   return selectSuite(file, options);
 }
 

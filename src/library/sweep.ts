@@ -5,11 +5,7 @@ import { isUndefined, mapValues, omit, omitBy, pick, pickBy } from "es-toolkit";
 import { invalidValue } from "../../checker/base/text.js";
 import type { Validity } from "../../checker/verdict.js";
 import type { DrawnKind } from "../../nemesis/schedule/draw-faults.js";
-import type { PlannedSweep } from "../batch/sweep/plan-sweep.js";
-import type { SweepControls } from "../batch/sweep/run-sweep.js";
-import { type Setting, SWEEP_FILES, SWEPT_OPTIONS, toOptions } from "../batch/sweep/settings.js";
-import type { SettingSummary } from "../batch/sweep/summary.js";
-import type { SweepReport } from "../batch/sweep/sweep-report.js";
+import { type Setting, SWEEP_FILES, SWEPT_OPTIONS, toOptions } from "../config/axes.js";
 import { reportUnusedFields } from "../config/load.js";
 import type { CheckedName, DatabaseName, SettingsOf, WorkloadName } from "../config/names.js";
 import { formatOptions, normalizeOptions } from "../config/options.js";
@@ -17,6 +13,10 @@ import type { Test } from "../config/test.js";
 import { completeObserver } from "../core/observer.js";
 import { UsageError } from "../core/usage-error.js";
 import { formatValue, type Given, type GivenOptions } from "../option.js";
+import type { PlannedSweep } from "../sweep/plan.js";
+import type { SweepReport } from "../sweep/report.js";
+import type { SettingSummary } from "../sweep/rows.js";
+import type { SweepControls } from "../sweep/run-sweep.js";
 import {
   type CallOptions,
   collectWarnings,
@@ -140,7 +140,7 @@ export async function runSweep(
     "databases" in sweep ? { plan: sweep } : await prepareSweep(sweep, options, observer.warning);
 
   // Every file with a definition imports the library, and most need no sweeps.
-  const { runPlannedSweep } = await import("../batch/sweep/run-sweep.js");
+  const { runPlannedSweep } = await import("../sweep/run-sweep.js");
   const { dir, report } = await runPlannedSweep(plan, { out, signal, observer, ...controls });
 
   const { status, title, sentences, setting, isGuaranteed } = report.recommendation;
@@ -169,7 +169,7 @@ async function prepareSweep(
   requireUnits({ database: sweep.database, ...sweep.compare });
   const { given, compared } = readSweep(sweep);
 
-  const { planSweep } = await import("../batch/sweep/plan-sweep.js");
+  const { planSweep } = await import("../sweep/plan.js");
   const flags = { ...given, for: options.for, runs: options.runs?.toString() };
   const plan = await planSweep(
     { ...flags, jobs: options.jobs, out: options.out },

@@ -10,12 +10,13 @@ import { completeObserver, type RunObserver } from "../core/observer.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import type { PickTrial, TrialReport } from "../core/trial.js";
 import { UsageError } from "../core/usage-error.js";
+import { excuse, listLacks, nameLack } from "../gate/evidence.js";
+import { chooseJob, isNeeded, type SearchState } from "../gate/next-job.js";
+import type { SubjectShare } from "../gate/shares.js";
 import type { RunControls } from "../harness/run-controls.js";
 import { describeRunError } from "../harness/worker.js";
 import { drawTrial } from "../plan/shares.js";
 import type { FinishedRun } from "../run/result.js";
-import { excuse, listLacks, nameLack } from "./evidence.js";
-import { chooseJob, isNeeded, type SearchState } from "./next-job.js";
 import { type PoolOptions, runPool, type Slot } from "./pool.js";
 import {
   type Job,
@@ -24,7 +25,6 @@ import {
   listTrialRecords,
   type SearchRecord,
 } from "./records.js";
-import type { SubjectShare } from "./subjects.js";
 import { summarizeRun } from "./summary.js";
 
 export interface SearchProgress {

@@ -1,8 +1,8 @@
 /** The lines of progress of a search and of reruns. */
 
 import { expect, test } from "vitest";
-import type { RerunProgress } from "../../src/batch/shrink/reruns.js";
 import { describeReruns, describeSearch } from "../../src/cli/progress-text.js";
+import type { RerunProgress } from "../../src/rerun/reruns.js";
 import type { SearchProgress } from "../../src/search/search.js";
 
 const SEARCH = { trials: 31, clusters: 9, parked: 0, leftMs: 0, missing: [], settings: [] };

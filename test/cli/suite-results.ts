@@ -1,8 +1,8 @@
 /** Reads what `kvtest ci` and `kvtest campaign` print with `--json`, and what they record. */
 
 import { existsSync } from "node:fs";
-import type { TestResult } from "../../src/batch/ci/policy.js";
-import { findResultFolders, readSuiteFile } from "../../src/batch/ci/suite-results.js";
+import type { TestResult } from "../../src/gate/test-result.js";
+import { findResultFolders, readSuiteFile } from "../../src/search/results-file.js";
 
 export const parseResults = (stdout: string): readonly TestResult[] =>
   (JSON.parse(stdout) as { results: TestResult[] }).results;

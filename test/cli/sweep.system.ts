@@ -1,8 +1,8 @@
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import type { SweepReport } from "../../src/batch/sweep/sweep-report.js";
 import type { SearchRecord } from "../../src/search/records.js";
+import type { SweepReport } from "../../src/sweep/report.js";
 import { freshDir, kvtest, kvtestHere, listProcesses, until } from "./kvtest.js";
 import { createQuirkyProject } from "./suite-project.js";
 

@@ -1,11 +1,11 @@
 import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import type { SweepReport } from "../../src/batch/sweep/sweep-report.js";
 import { listLateViolations } from "../../src/cli/sweep-command.js";
-import { plan, play, report as reportPlayed } from "../batch/play-sweep.js";
+import type { SweepReport } from "../../src/sweep/report.js";
 import { longTest } from "../support/long-tests.js";
 import { lastLine } from "../support/wording.js";
+import { plan, play, report as reportPlayed } from "../sweep/play-sweep.js";
 import { freshDir, kvtestHere } from "./kvtest.js";
 
 type SweepOutput = SweepReport & { readonly dir: string };

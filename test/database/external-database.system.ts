@@ -159,7 +159,7 @@ test("a sweep compares the settings of a database with its own client and worklo
 
 test("the client can be a program in any language", async () => {
   const dir = createProject();
-  cpSync(join(repoRoot, "test/batch/ci/fixture/notebook.py"), join(dir, "notebook.py"));
+  cpSync(join(repoRoot, "test/gate/fixture/notebook.py"), join(dir, "notebook.py"));
   const definition = {
     name: "notebook",
     start: { command: "python3", args: ["notebook.py", "--port", "{port}", "--data", "{data}"] },

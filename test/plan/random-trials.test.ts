@@ -11,9 +11,9 @@ import type { ResolvedTest } from "../../src/core/resolved-test.js";
 import type { Trial } from "../../src/core/trial.js";
 import { runResolvedTest } from "../../src/harness/run-test.js";
 import { wait } from "../../src/plan/cast.js";
-import { play } from "../batch/play-reruns.js";
 import { freshDir, kvtestHere } from "../cli/kvtest.js";
 import { listWaits, planReference, toFailover, unfoldPlan } from "../config/plan-test.js";
+import { play } from "../rerun/play-reruns.js";
 import { longTest } from "../support/long-tests.js";
 
 const RAFT = {

@@ -7,8 +7,8 @@ import type { Json } from "../../checker/base/json.js";
 import type { Target } from "../../nemesis/system.js";
 import type { TrialReport } from "../../src/core/trial.js";
 import { drawTrial } from "../../src/plan/shares.js";
-import { defineStore, plan } from "../batch/play-sweep.js";
 import { freshDir } from "../cli/kvtest.js";
+import { defineStore, plan } from "../sweep/play-sweep.js";
 import { type Library, runService } from "./virtual-service.js";
 
 const NODES = ["n1", "n2", "n3"];

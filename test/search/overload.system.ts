@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import { countCores } from "../../src/search/machine.js";
 import { runSearch } from "../../src/search/search.js";
-import { plan } from "../batch/play-sweep.js";
 import { freshDir, until } from "../cli/kvtest.js";
+import { plan } from "../sweep/play-sweep.js";
 
 test.runIf(countCores() > 1)(
   "an overloaded search stops its youngest cluster without waiting for its trial, and records nothing of it",

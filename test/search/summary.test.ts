@@ -2,9 +2,9 @@
 
 import { relative } from "node:path";
 import { expect, test } from "vitest";
-import { describeFailure } from "../../src/batch/ci/policy.js";
 import { formatTestResult } from "../../src/cli/ci-text.js";
 import { diagnose } from "../../src/diagnosis/violations.js";
+import { describeFailure } from "../../src/gate/test-result.js";
 import type { RunSummary } from "../../src/search/records.js";
 import { joinClusters, summarizeRun } from "../../src/search/summary.js";
 import { freshDir } from "../cli/kvtest.js";

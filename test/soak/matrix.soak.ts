@@ -7,7 +7,7 @@ import { rmSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { RunVerdict } from "../../checker/index.js";
-import { toOptions } from "../../src/batch/sweep/settings.js";
+import { toOptions } from "../../src/config/axes.js";
 import { formatOptions } from "../../src/config/options.js";
 import { readHistoryFile } from "../../src/directory/history-file.js";
 import { MATRIX_FAULTS } from "../../src/reference/modes/promises.js";

@@ -4,7 +4,7 @@
  */
 
 import { toKebabCase } from "../../../../checker/base/text.js";
-import type { Setting } from "../../../../src/batch/sweep/settings.js";
+import type { Setting } from "../../../../src/config/axes.js";
 import { TEST_OPTIONS } from "../../../../src/config/options.js";
 import { MODES } from "../../../../src/reference/modes/modes.js";
 import type {

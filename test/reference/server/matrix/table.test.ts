@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import type { Validity } from "../../../../checker/index.js";
-import { toOptions } from "../../../../src/batch/sweep/settings.js";
+import { toOptions } from "../../../../src/config/axes.js";
 import {
   MATRIX_FAULTS,
   type MatrixRowSpec,

@@ -3,7 +3,7 @@
  * Markdown table. Pure.
  */
 
-import { formatArguments } from "../../../../src/batch/sweep/settings.js";
+import { formatArguments } from "../../../../src/config/axes.js";
 import {
   MATRIX_FAULTS,
   type MatrixFault,

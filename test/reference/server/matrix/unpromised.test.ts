@@ -1,5 +1,5 @@
 import { expect } from "vitest";
-import { toOptions } from "../../../../src/batch/sweep/settings.js";
+import { toOptions } from "../../../../src/config/axes.js";
 import { runResolvedTest } from "../../../../src/harness/run-test.js";
 import {
   type MatrixFault,

@@ -1,0 +1,112 @@
+/** Joins the results that the parts of a suite, a campaign or reruns have written. It runs nothing. */
+
+import { existsSync } from "node:fs";
+import { maxBy, range, uniqBy } from "es-toolkit";
+import { quoteArgument } from "../core/quote-argument.js";
+import { UsageError } from "../core/usage-error.js";
+import { readVersionOfKvtest } from "../core/version.js";
+import { abbreviateList } from "../diagnosis/outline.js";
+import { findChangeSince } from "../search/program-state.js";
+import { keepSettled, listClusterRecords } from "../search/records.js";
+import {
+  findDifference,
+  findResultFolders,
+  readSuiteFile,
+  type SuiteFile,
+  type SuiteHeader,
+} from "../search/results-file.js";
+import { joinClusters, joinReasons } from "../search/summary.js";
+import { decideOutcome, describeFailure, type TestResult } from "./test-result.js";
+
+/**
+ * Returns the results of the tests, followed by an unknown one for each reason why the parts are not
+ * the whole search. A violation counts even if its part has not finished. `name` is that of the command.
+ *
+ * @throws UsageError if a path does not exist, or there are no results
+ */
+export function mergeParts(paths: readonly string[], name: string) {
+  const command = [`npx kvtest ${name} --merge`, ...paths.map(quoteArgument)].join(" ");
+  const absent = paths.filter((path) => !existsSync(path));
+  const dirs = absent.length > 0 ? [] : paths.flatMap(findResultFolders);
+  const all = dirs.map(readSuiteFile).filter((file) => file !== null);
+  // A copy of a part is no further evidence.
+  const files = uniqBy(all, ({ header, records, results }) =>
+    JSON.stringify([header, records.length, results.length]),
+  );
+  const version = readVersionOfKvtest();
+  const problems = [
+    ...absent.map((path) => `${path}: no such file or directory`),
+    ...files
+      .filter(({ header }) => header.version !== version)
+      .map(({ dir, header }) => `${dir}: results of kvtest ${header.version}, not ${version}`),
+  ];
+  if (files.length + problems.length === 0) {
+    problems.push(`${paths.join(", ")}: no results of a suite or a campaign`);
+  }
+  if (problems.length > 0) throw new UsageError("cannot merge:", problems);
+
+  const { header } = files[0]!;
+  const unreadable = dirs.filter((dir) => !all.some((file) => file.dir === dir));
+  const gaps = [...unreadable.map((dir) => `${dir} has no valid header`), ...listGaps(all)];
+  const results = [
+    ...header.tests.flatMap((test) => mergeTest(test, files)),
+    ...gaps.map((gap) => describeFailure(gap, "all parts", command, "a-part-is-missing")),
+  ];
+  return { header, results };
+}
+
+function listGaps(files: readonly SuiteFile[]): readonly string[] {
+  const first = files[0]!;
+  const { part, program } = first.header;
+  const finished = new Set(files.flatMap((one) => (one.isFinished ? one.header.part.index : [])));
+  const missing = range(part.count).flatMap((i) => (finished.has(i) ? [] : String(i + 1)));
+  const change = program && findChangeSince(program);
+
+  return [
+    ...files.map(({ dir, header }) => {
+      const difference = findDifference(first.header, header);
+      return difference && `${first.dir} and ${dir} belong to different searches: ${difference}`;
+    }),
+    ...files.map(
+      ({ dir, damaged }) => damaged && `line ${damaged} of the results in ${dir} is damaged`,
+    ),
+    missing.length > 0 &&
+      `of ${part.count} parts, these have not finished: ${abbreviateList(missing, 50)}`,
+    change && `the results may be out of date: ${change}`,
+  ].filter((gap) => typeof gap === "string");
+}
+
+/** Each part runs each search, so their clusters are reported together. Other tests run in one part only. */
+function mergeTest(test: SuiteHeader["tests"][number], files: readonly SuiteFile[]): TestResult[] {
+  const results = files.flatMap((file) => file.results.filter(({ name }) => name === test.name));
+  const clusters = files.flatMap(({ records }) =>
+    listClusterRecords(keepSettled(records.filter((record) => record.test === test.name))),
+  );
+  if (clusters.length === 0) return results;
+
+  const status = clusters.some((one) => one.status === "invalid") ? "invalid" : "valid";
+  const undecided = results.filter(({ attempts }) => attempts.at(-1)!.verdict === "unknown");
+  const deciding = clusters.filter((one) => one.status === status);
+  if (status === "valid" && undecided.length > 0) return undecided;
+  if (deciding.length === 0 || (status === "valid" && results.length === 0)) return results;
+
+  const lastAttempts = results.map(({ attempts }) => attempts.at(-1)!);
+  const joined = joinClusters(clusters, deciding);
+  const decided = decideOutcome(test, { status, because: joinReasons(deciding) });
+  const untested = status === "valid" ? lastAttempts.flatMap((one) => one.outline!.untested) : [];
+  const { seed = files[0]!.header.seed, tookMs = 0 } =
+    maxBy(lastAttempts, (one) => one.tookMs) ?? {};
+  const shown = lastAttempts.find((one) => one.dir === joined.dir);
+  const attempt = {
+    ...joined,
+    ...decided,
+    outline: { ...joined.outline, untested },
+    story: shown?.story ?? joined.story,
+    shrunkDir: shown?.shrunkDir,
+    command: status === "valid" ? lastAttempts[0]!.command : joined.command,
+    seed,
+    tookMs,
+  };
+  const { name, index, expect, expected } = test;
+  return [{ name, index, expect, expected, ...decided, flaky: false, attempts: [attempt] }];
+}

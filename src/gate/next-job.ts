@@ -1,0 +1,141 @@
+/** Chooses what a free cluster of a search does next. Pure. */
+
+import { minBy, sumBy } from "es-toolkit";
+import { SLOW_DISK } from "../core/trial.js";
+import {
+  type Job,
+  listClusterRecords,
+  listJobs,
+  listTrialRecords,
+  type SearchRecord,
+} from "../search/records.js";
+import { excuse, type Lack, listLacks, type SearchShare } from "./evidence.js";
+
+export interface SearchState {
+  readonly shares: readonly SearchShare[];
+  readonly records: readonly SearchRecord[];
+  /** The jobs of the other clusters, for how long they have had them, and whether they only wait. */
+  readonly running: readonly { readonly job: Job; readonly tookMs: number; isParked?: boolean }[];
+  /** The number of other clusters, with those that start or end. */
+  readonly others: number;
+  /** For how much longer a trial could run that began now. It is 0 once the time is over. */
+  readonly leftMs: number;
+  /** The subject of the cluster that asks, or null if the job is for a new one. */
+  readonly subject: string | null;
+  /** Set if that cluster has just started. It then gets no job that would make it end unused. */
+  readonly isFirst?: boolean;
+  /** Whether the search uses its time even if it can no longer pass, as a campaign does. */
+  readonly goesOn?: boolean;
+}
+
+/** In less time, a walk would hardly get beyond its first step. */
+const TRIAL_MIN_MS = 2000;
+/**
+ * What a trial usually takes. One that runs counts for at least this long, so that the clusters which
+ * ask at the same moment get different shares. It is also what a change of the subject is taken to cost.
+ */
+export const USUAL_TRIAL_MS = 10_000;
+/**
+ * How often something that a pass lacks is tried. The last try waits until the machine is quiet, and
+ * is left out if the database itself was in the way.
+ */
+const TRIES = 3;
+
+/**
+ * Returns the next job, or null if there is none. What a pass lacks comes first. The rest of the time
+ * goes to the share that is furthest behind. If the job has another subject than the cluster, that
+ * cluster ends, and a new one asks again.
+ */
+export function chooseJob(state: SearchState): Job | null {
+  const { shares, records, running, leftMs, subject, isFirst = false, goesOn = false } = state;
+  if (subject === null && state.others >= countRoom(records)) return null;
+
+  const trials = listTrialRecords(records);
+  // A job whose cluster was killed has left no record, so its number is given out again.
+  const jobs = [...listJobs(records), ...running.map(({ job }) => job)];
+  const number = (share: string): number => {
+    const taken = new Set(jobs.filter((job) => job.share === share).map((job) => job.number));
+    let free = 0;
+    while (taken.has(free)) free++;
+    return free;
+  };
+
+  // A second cluster without a verdict settles that there is no pass.
+  const lacks = listLacks(shares, records);
+  const isDoubted = lacks.some(({ kind, tries }) => kind === "verdict" && tries > 0);
+  if (isDoubted && !goesOn) return null;
+
+  // After a violation each share still gets its first trial, so that one defect hides no other.
+  const hasFailed =
+    isDoubted || listClusterRecords(records).some(({ status }) => status === "invalid");
+  const timed = shares.filter(
+    ({ name, share, count }) => share > 0 && (count === undefined || number(name) < count),
+  );
+  const isOver = leftMs < TRIAL_MIN_MS || timed.length === 0;
+  if (goesOn && hasFailed && isOver) return null;
+
+  const isDue = (lack: Lack): boolean => {
+    if (hasFailed) return lack.kind === "situation" && lack.tries === 0;
+    if (lack.kind === "effect" && lack.effect === SLOW_DISK) return lack.tries === 0;
+    return lack.tries < (isOver && excuse(lack) === null ? TRIES : TRIES - 1);
+  };
+  const isTaken = ({ share }: Lack): boolean =>
+    running.some(({ job }) => job.share === share && isNeeded(job));
+  const due = lacks.filter((lack) => isDue(lack) && !isTaken(lack));
+
+  const isOwn = (share: string): boolean =>
+    subject === null || shares.some((one) => one.name === share && one.subject === subject);
+  const first = due.find(({ share }) => isOwn(share)) ?? (isFirst ? undefined : due[0]);
+  if (first?.kind === "verdict") {
+    const { share, number: same, isAimed, effect } = first.job;
+    return { share, number: same, isAimed, effect, isRepeated: true };
+  }
+  if (first !== undefined) {
+    const own = due.filter(({ share }) => share === first.share);
+    const effect = own.find((lack) => lack.kind === "effect")?.effect;
+    return {
+      share: first.share,
+      number: number(first.share),
+      isAimed: first.kind === "situation",
+      effect,
+    };
+  }
+  if ((hasFailed && !goesOn) || isOver) return null;
+
+  const measureUse = ({ name, share }: SearchShare): number => {
+    const endedMs = sumBy(trials, (one) => (one.share === name ? one.tookMs : 0));
+    const runningMs = sumBy(running, ({ job, tookMs }) =>
+      job.share === name ? Math.max(USUAL_TRIAL_MS, tookMs) : 0,
+    );
+    return (endedMs + runningMs + (isOwn(name) ? 0 : USUAL_TRIAL_MS)) / share;
+  };
+  const behind = minBy(
+    timed.filter(({ name }) => !isFirst || isOwn(name)),
+    measureUse,
+  );
+  return behind === undefined ? null : { share: behind.name, number: number(behind.name) };
+}
+
+/** Whether a pass waits for this job. It then runs to its end, also after the time is over. */
+export const isNeeded = ({ isAimed, effect, isRepeated }: Job): boolean =>
+  isAimed === true || effect !== undefined || isRepeated === true;
+
+/**
+ * How many clusters may run at once. One that ends before its first trial may have been disturbed by
+ * its neighbours, or the store may be unable to run twice, so half as many go on. None does if it was
+ * alone, or if the definition is wrong, which a single trial anywhere disproves.
+ */
+function countRoom(records: readonly SearchRecord[]): number {
+  const trials = listTrialRecords(records);
+  const limits = listClusterRecords(records)
+    .filter(
+      ({ status, cluster }) =>
+        status === "unknown" && !trials.some((one) => one.cluster === cluster),
+    )
+    // Once other clusters have worked, a drawn test has failed for its own settings.
+    .filter(({ whole }) => whole === undefined || trials.length === 0)
+    .map(({ isMistake, neighbours }) =>
+      isMistake && trials.length === 0 ? 0 : Math.ceil(neighbours / 2),
+    );
+  return Math.min(...limits);
+}

@@ -1,0 +1,125 @@
+/** Runs the tests of a suite or a campaign one after another, and writes their results and their page. */
+
+import { join, resolve } from "node:path";
+import { isDeepStrictEqual } from "node:util";
+import { formatSuiteCommand, type SuiteTest } from "../config/suite.js";
+import { completeObserver } from "../core/observer.js";
+import { requireResourcesOfAll } from "../harness/requirements.js";
+import { PAGE_FILES } from "../report/page-summary.js";
+import { openSuiteResults } from "../search/results-file.js";
+import { withRunner } from "../search/workers.js";
+import { writeSuitePage } from "./page.js";
+import { runTest, type TestControls } from "./run-test.js";
+import { listTrials, type SelectedSuite } from "./select-tests.js";
+import { describeFailure, judgeSuite, type TestResult } from "./test-result.js";
+
+/** What a suite has come to, were it to end now. */
+interface SuiteState {
+  /** The results so far, and a failure for each test that has not ended. */
+  readonly results: readonly TestResult[];
+  /** The trials that have not ended, each after the name of its test. */
+  readonly remainingTrials: readonly string[];
+}
+
+/** Follows the tests of a suite, where an observer follows a single run. */
+export interface SuiteDisplay
+  extends Pick<TestControls, "onAttempt" | "onProgress" | "onShrinking"> {
+  readonly onResult?: (result: TestResult) => void;
+  readonly onChange?: (state: SuiteState) => void;
+}
+
+export type EndedSuite = Awaited<ReturnType<typeof runSelectedSuite>>;
+
+const INTERRUPTED = "kvtest was interrupted before this test ended";
+
+/**
+ * Returns the completed results when the signal is aborted, or after a failure with `failFast`.
+ * @throws UsageError if the machine cannot run a test, or a test turns out to have a mistake
+ */
+export async function runSelectedSuite(
+  selected: SelectedSuite,
+  controls: TestControls & SuiteDisplay,
+) {
+  const { suite, seed, campaign } = selected;
+  const { out, signal } = controls;
+  const { file } = suite;
+  const formatCommand = ({ name }: SuiteTest, testSeed: number): string =>
+    campaign ?? `${formatSuiteCommand({ file, test: name })} --seed ${testSeed}`;
+
+  const results: TestResult[] = [];
+  // The runs that have no result yet, each with the trials that it still lacks.
+  let open = selected.runs.map((run) => ({ ...run, trials: listTrials(run.test) }));
+  const describeState = (): SuiteState => ({
+    results: [
+      ...results,
+      ...open.map((run) =>
+        describeFailure(INTERRUPTED, run.test.name, formatCommand(run.test, run.seed)),
+      ),
+    ],
+    remainingTrials: open.flatMap(({ test, trials }) =>
+      trials.map((one) => `${test.name}: ${one}`),
+    ),
+  });
+
+  const observer = completeObserver(controls.observer);
+  await requireResourcesOfAll([...new Set(open.map(({ test }) => test.resolved))], observer.note);
+  const { dir, header, earlier, append } = openSuiteResults(out, campaign ? "campaign" : "suite", {
+    ...selected,
+    file,
+    tests: selected.named.map(({ index, test }) => ({ ...test, index })),
+  });
+  if (earlier !== null) observer.note(`continuing the results in ${dir}`);
+
+  await withRunner({ label: resolve(file), signal, output: "inherit" }, async (runner) => {
+    for (let [run] = open; run !== undefined && !signal.aborted; [run] = open) {
+      const current = run;
+      controls.onChange?.(describeState());
+      const result =
+        earlier?.results[results.length] ??
+        (await runTest(run, {
+          ...controls,
+          selected,
+          runner,
+          dir,
+          append,
+          formatCommand,
+          // Only the first test that has not ended can have records.
+          earlier: results.length === earlier?.results.length ? earlier : null,
+          onProgress(progress) {
+            controls.onProgress?.(progress);
+            // A trial that was cut short has ended too, but has not tested what it should.
+            if (signal.aborted || isDeepStrictEqual(current.trials, progress.missing)) return;
+            current.trials = progress.missing;
+            controls.onChange?.(describeState());
+          },
+        }));
+      if (result === null) return;
+
+      // A test asks for several runs so that its defect shows once. More would only repeat its story.
+      const isSettled = result.outcome === "fail" && !selected.repeatsFailed;
+      open = open.slice(1).filter(({ index }) => !isSettled || index !== result.index);
+      results.push(result);
+      controls.onResult?.(result);
+      if (controls.failFast && result.outcome === "fail") return;
+    }
+  });
+
+  const interrupted = signal.aborted;
+  if (!interrupted) append({ kind: "end" });
+  const tests = header.tests.filter(({ index }) =>
+    selected.runs.some((run) => run.index === index),
+  );
+  const finished = { ...header, tests, results, interrupted };
+  return {
+    status: judgeSuite(results, interrupted),
+    suite,
+    seed,
+    finished,
+    results,
+    interrupted,
+    page: writeSuitePage(join(dir, PAGE_FILES.suite), finished, observer),
+    skipped: selected.count - new Set(results.map(({ index }) => index)).size,
+    unfinished: open.map(({ test }) => test.name),
+    state: describeState(),
+  };
+}

@@ -1,0 +1,326 @@
+/** Runs one test of a suite, as a search or on a single cluster, and decides its outcome. */
+
+import { mkdirSync, readdirSync } from "node:fs";
+import { basename, join, relative } from "node:path";
+import { listSubjects } from "../config/further-tests.js";
+import { readRecordedTest, restoreRecorded } from "../config/recorded.js";
+import { withSeed } from "../config/resolve-test.js";
+import type { SuiteTest } from "../config/suite.js";
+import { needsLoad } from "../core/expectation.js";
+import { completeObserver, type RunObserver, SILENT_OBSERVER } from "../core/observer.js";
+import type { ResolvedTest } from "../core/resolved-test.js";
+import { hideInCommand } from "../core/secrets.js";
+import { type TrialReport, UNCOUNTED_MESSAGES } from "../core/trial.js";
+import { requireValue, UsageError } from "../core/usage-error.js";
+import { updateLatestLink } from "../directory/create-run.js";
+import { CLUSTERS_DIR } from "../directory/files.js";
+import type { RunControls } from "../harness/run-controls.js";
+import { describeRunError } from "../harness/worker.js";
+import { addSlowWalks, listTurns } from "../plan/walk.js";
+import { NO_TAKEOVER, repeatViolation } from "../rerun/repeat-violation.js";
+import type { RerunsInput } from "../rerun/reruns.js";
+import type { FinishedRun } from "../run/result.js";
+import {
+  type ClusterRecord,
+  listClusterRecords,
+  listTrialRecords,
+  type SearchRecord,
+} from "../search/records.js";
+import type { SuiteFile } from "../search/results-file.js";
+import { runSearch, type SearchOptions } from "../search/search.js";
+import { joinClusters, joinReasons, summarizeRun } from "../search/summary.js";
+import { limitJobs, type Runner } from "../search/workers.js";
+import { judgeSearch, type SearchVerdict } from "./evidence.js";
+import type { SelectedSuite, SelectedTest } from "./select-tests.js";
+import { joinShares } from "./shares.js";
+import {
+  type Attempt,
+  countsIfInterrupted,
+  decideOutcome,
+  describeFailure,
+  shouldRetry,
+  type TestResult,
+} from "./test-result.js";
+
+export interface TestControls extends Pick<SearchOptions, "out" | "failFast" | "observer"> {
+  readonly signal: AbortSignal;
+  /** An attempt begins. They count from 1. */
+  readonly onAttempt?: (selected: SelectedTest, attempt: number) => void;
+  readonly onProgress?: SearchOptions["onProgress"];
+  /** A search has failed, and uses the rest of its time to shrink its story. */
+  readonly onShrinking?: RerunsInput["onProgress"];
+}
+
+interface TestContext extends TestControls {
+  readonly selected: SelectedSuite;
+  readonly runner: Runner;
+  /** The folder of the suite in `out`, which gets those of all its runs. */
+  readonly dir: string;
+  /** What an earlier process has recorded, if it has begun this test. */
+  readonly earlier: SuiteFile | null;
+  /** Adds a line to the file of results. */
+  readonly append: (line: object) => void;
+  /** The command line that repeats the test. */
+  readonly formatCommand: (test: SuiteTest, seed: number) => string;
+}
+
+const isSearch = ({ test, drawn }: SelectedTest): boolean =>
+  test.resolved.test.nemesis.search ?? drawn !== undefined;
+
+/** Returns null if the test was interrupted before it had proven a violation. */
+export async function runTest(selected: SelectedTest, context: TestContext) {
+  const { index, test } = selected;
+  const { signal } = context;
+  const attempts: Attempt[] = [];
+  do {
+    context.onAttempt?.(selected, attempts.length + 1);
+    // A retry uses another seed unless the suite sets one, since the same operations would likely be
+    // inconclusive again.
+    const seed = (selected.seed + (test.isSeeded ? 0 : attempts.length)) % 2 ** 32;
+    attempts.push(await runAttempt({ ...selected, seed }, context));
+  } while (shouldRetry(test, attempts) && !signal.aborted);
+
+  const last = attempts.pop()!;
+  const isProven = countsIfInterrupted(last);
+  if (signal.aborted && !isProven) return null;
+
+  // An interrupted search has its violation in its records, and can still use the rest of its time.
+  const isOpen = isSearch(selected) && signal.aborted;
+  const isShrunk = isProven && isSearch(selected) && !isOpen && !context.failFast;
+  attempts.push({ ...last, ...(isShrunk && (await shrinkStory(test, last, context))) });
+
+  const { outcome, because } = last;
+  const flaky = outcome === "pass" && attempts.length > 1;
+  const { name, expected, expect } = test;
+  const result: TestResult = { name, index, expected, expect, outcome, because, flaky, attempts };
+  if (!isOpen) context.append({ kind: "result", result });
+  return result;
+}
+
+/**
+ * A gate that has failed early uses the rest of its time to shrink the story. Returns null if no
+ * rerun has failed in time. Whatever happens here, the test stays failed.
+ */
+async function shrinkStory(
+  { name, resolved }: SuiteTest,
+  { dir, tookMs }: Attempt,
+  context: TestContext,
+) {
+  const { warning } = completeObserver(context.observer);
+  const { campaign, forMs, jobs } = context.selected;
+  const leftMs = forMs - tookMs;
+  if (campaign || leftMs <= 0 || dir === null || resolved.test.database.isAttached) return null;
+
+  const overdue = new AbortController();
+  const timer = setTimeout(() => overdue.abort(), leftMs);
+  try {
+    const recorded = requireValue(readRecordedTest(dir), "cannot read the run:");
+    // A violation may come before the first trial.
+    if (recorded.written === null) return null;
+
+    const { story, shown } = await repeatViolation({
+      dir,
+      resolved: requireValue(restoreRecorded(resolved.loaded, recorded), "cannot repeat the run:"),
+      out: join(context.dir, "reruns"),
+      failFast: false,
+      jobs,
+      signal: AbortSignal.any([context.signal, overdue.signal]),
+      onProgress: context.onShrinking,
+      onRecord: (record) => context.append({ kind: "rerun", test: name, ...record }),
+      warning,
+    });
+    return story ? { story, shrunkDir: shown!.summary!.dir! } : null;
+  } catch (error) {
+    warning(`the story was not shrunk: ${describeRunError(error)}`);
+    return null;
+  } finally {
+    clearTimeout(timer);
+  }
+}
+
+async function runAttempt(selected: SelectedTest, context: TestContext): Promise<Attempt> {
+  const { test, seed } = selected;
+  const { out, signal, failFast, observer } = context;
+  const began = performance.now();
+  const took = (): number => Math.round(performance.now() - began);
+  const command = hideInCommand(context.formatCommand(test, seed));
+
+  try {
+    const resolved = withSeed(test.resolved, seed);
+    const { campaign, suite: whole } = context.selected;
+    const suite = campaign ? undefined : { file: whole.file, test: test.name };
+    const common = {
+      out: join(context.dir, CLUSTERS_DIR),
+      command,
+      suite,
+      signal,
+      failFast,
+      observer,
+    };
+    const run: RunCluster = (variant, own) =>
+      context.runner.run(variant, { ...common, ...own }, isSearch(selected));
+
+    const { status, because, ...joined } = isSearch(selected)
+      ? await search({ ...selected, test: { ...test, resolved } }, run, context)
+      : await runAlone(resolved, run, context);
+    if (joined.dir !== null) updateLatestLink(out, relative(out, joined.dir));
+    // Only a violation is repeated by the run of one cluster.
+    const own = joined.verdict === "invalid" ? joined.command : command;
+    return {
+      ...joined,
+      ...decideOutcome(test, { status, because }),
+      command: own,
+      seed,
+      tookMs: took(),
+    };
+  } catch (error) {
+    // A mistake of the user, such as a definition that does not fit its store, ends the suite.
+    if (error instanceof UsageError) throw error;
+
+    // Another error, such as a database that did not start, refutes no expectation, but no policy
+    // accepts it either. The remaining tests still run.
+    const because = `the run failed: ${describeRunError(error)}`;
+    return { ...describeFailure(because).attempts[0]!, seed, command, tookMs: took() };
+  }
+}
+
+type RunCluster = (test: ResolvedTest, controls?: RunControls) => Promise<FinishedRun>;
+
+/**
+ * Runs a search, and tells its clusters as one run.
+ * @throws Error if it is undecided because a cluster has failed; UsageError if a mistake is the reason
+ */
+async function search({ test, seed, drawn }: SelectedTest, run: RunCluster, context: TestContext) {
+  const { earlier, selected } = context;
+  const { resolved, expected } = test;
+  const { subjects, untested } = resolved.test.nemesis.search
+    ? listSubjects(resolved)
+    : { subjects: [], untested: [] };
+  // A known bug is one of the test itself, and one proof of it is enough.
+  const own = subjects.filter(({ prefix }) => expected === "valid" || prefix === "");
+  const shares = joinShares(own, drawn);
+  const out = join(context.dir, CLUSTERS_DIR);
+  mkdirSync(out, { recursive: true });
+
+  const onRecord = (record: SearchRecord): void =>
+    context.append({ test: test.name, seed, ...record });
+  const proofs = earlier ? await findLostProofs(out, earlier.records) : [];
+  proofs.forEach(onRecord);
+
+  // Limits on latency would be missed beside other clusters.
+  const hasLoadLimits = resolved.test.limits?.some(needsLoad) === true;
+  const { records, mistake } = await runSearch({
+    ...context,
+    shares,
+    out,
+    forMs: selected.forMs,
+    isCampaign: selected.campaign !== undefined,
+    earlier: [...(earlier?.open.filter((record) => record.seed === seed) ?? []), ...proofs],
+    jobs: await limitJobs(resolved, selected.jobs ?? (hasLoadLimits ? 1 : null)),
+    isAttached: resolved.test.database.isAttached === true,
+    failFast: context.failFast || expected === "invalid",
+    runCluster: (subject, controls) => run(subject, controls),
+    onRecord,
+  });
+
+  const verdict = judgeSearch(shares, records);
+  const isToBlame =
+    verdict.deciding.some(({ isMistake }) => isMistake) || listTrialRecords(records).length === 0;
+  if (mistake !== null && verdict.status === "unknown" && isToBlame) throw mistake;
+
+  const clusters = listClusterRecords(records).toSorted((a, b) => a.cluster - b.cluster);
+  const deciding = clusters.filter((one) =>
+    verdict.missing ? one.status !== "unknown" : verdict.deciding.includes(one),
+  );
+  const because = joinReasons(deciding);
+  if (!deciding.some(({ summary }) => summary)) {
+    throw new Error(because || (clusters.at(-1)?.because ?? verdict.missing?.because));
+  }
+
+  const joined = joinClusters(clusters, deciding);
+  const missing = verdict.status === "valid" ? findUntestedPromise(resolved) : verdict.missing;
+  if (missing !== undefined) {
+    const { nextStep, because: reason } = missing;
+    const outline = { ...joined.outline, title: "neither passed nor failed", reason, nextStep };
+    const unknown = { status: "unknown", verdict: "unknown", because: reason } as const;
+    return { ...joined, ...unknown, outline: { ...outline, untested: [] } };
+  }
+
+  // Walks would cut between two messages, if the network could count them.
+  const isUncounted =
+    resolved.test.nodes.length > 1 && !resolved.database.support.faults.countsMessages;
+  const remarks = [...untested, ...verdict.untested, ...(isUncounted ? [UNCOUNTED_MESSAGES] : [])];
+  const more =
+    verdict.status === "valid" ? remarks.map((one) => ({ ...one, what: [one.what] })) : [];
+  const outline = { ...joined.outline, untested: [...joined.outline.untested, ...more] };
+  return { ...joined, status: verdict.status, because, outline };
+}
+
+/** A killed process may have recorded a violation in a history, and not yet in its results. */
+async function findLostProofs(out: string, records: readonly SearchRecord[]) {
+  const { judgeFailedRun } = await import("../check/judge-run.js");
+  const clusters = listClusterRecords(records);
+  const known = clusters.map(({ summary }) => basename(summary?.dir ?? ""));
+  const folders = readdirSync(out, { withFileTypes: true }).filter(
+    (entry) => entry.isDirectory() && !known.includes(entry.name),
+  );
+  let cluster = records.reduce((count, one) => Math.max(count, one.cluster + 1), 0);
+
+  const proofs: ClusterRecord[] = [];
+  for (const dir of folders.map(({ name }) => join(out, name))) {
+    const judged = await judgeFailedRun(dir, { allowUntested: false, observer: SILENT_OBSERVER });
+    if (judged === null) continue;
+
+    proofs.push({
+      kind: "cluster",
+      cluster: cluster++,
+      status: "invalid",
+      because: judged.verdict.because,
+      neighbours: 0,
+      endedMs: clusters.at(-1)?.endedMs,
+      summary: summarizeRun({ ...judged, dir, interrupted: true, warnings: [] }),
+    });
+  }
+  return proofs;
+}
+
+/**
+ * Runs a test on one cluster. A written walk is a regression test, so a slow copy follows it.
+ * @throws Error if that passes without a takeover
+ */
+async function runAlone(resolved: ResolvedTest, run: RunCluster, context: TestContext) {
+  const turns = resolved.written && listTurns(resolved.written, resolved);
+  const written = turns && addSlowWalks(turns, resolved);
+  const reports: TrialReport[] = [];
+  const given = completeObserver(context.observer);
+  const observer: RunObserver = {
+    ...given,
+    trialEnded: (report) => reports.push(report),
+    phase(name, detail) {
+      if (name === "start") updateLatestLink(context.out, relative(context.out, detail));
+      given.phase(name, detail);
+    },
+  };
+
+  const ended = await run({ ...resolved, written }, { observer });
+  const { status, because } = ended.verdict;
+  const hasStalled = reports.slice(turns?.length ?? Infinity).some((one) => one.hasStalled);
+  if (status === "valid" && hasStalled) throw new Error(NO_TAKEOVER);
+
+  const only = [{ status, because, summary: summarizeRun(ended) }];
+  return { ...joinClusters(only, only), status, because };
+}
+
+/** A whole search must have each fault that the user's definition says the database survives. */
+export function findUntestedPromise({ test, database }: ResolvedTest): SearchVerdict["missing"] {
+  const { omitted = [], trials = [] } = test.nemesis;
+  const untested = omitted.find(({ what }) =>
+    database.tolerance.survives?.some((one) => one === what),
+  );
+  if (untested === undefined || test.database.isBuiltIn || !trials.includes("all")) {
+    return undefined;
+  }
+
+  const because = `The definition lists ${untested.what} under \`survives\`, but that was not tested: ${untested.why}.`;
+  return { because, nextStep: "a-fault-had-no-effect" };
+}

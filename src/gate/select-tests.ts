@@ -1,0 +1,197 @@
+/** Chooses the tests and trials of a suite that are to run, and their seeds. */
+
+import { randomInt } from "node:crypto";
+import { createPlan } from "../config/choose-plan.js";
+import { listSubjects, narrowSearch, narrowTest } from "../config/further-tests.js";
+import { loadSuite, type Suite, type SuiteTest } from "../config/suite.js";
+import { UsageError } from "../core/usage-error.js";
+import { duration, type Given, integer, parseValue } from "../option.js";
+import { findSeedOfPart, type Part, readWantedPart, WHOLE } from "../search/parts.js";
+import { findUnfinished } from "../search/results-file.js";
+import { type DrawnTests, joinShares } from "./shares.js";
+
+/** The options of `kvtest ci` that say what runs. They have not been validated. */
+export interface SelectionOptions {
+  readonly only?: string;
+  readonly runs?: string | number;
+  readonly for?: string;
+  readonly jobs?: string | number;
+  readonly shard?: string;
+  readonly seed?: string | number;
+  readonly out?: string;
+}
+
+/** How long each search draws trials by default. */
+export const WALKING_TIME = "1m";
+
+export interface SelectedTest {
+  /** The index of the test in the suite. */
+  readonly index: number;
+  readonly test: SuiteTest;
+  /** The seed of the first attempt. */
+  readonly seed: number;
+  /** In a campaign, the tests that are drawn besides. */
+  readonly drawn?: DrawnTests;
+}
+
+/** What a suite or a campaign runs. */
+export interface SelectedSuite {
+  readonly suite: Suite;
+  readonly seed: number;
+  /** The tests that are selected, in all parts together. */
+  readonly named: readonly SelectedTest[];
+  /** Those of them that this part runs, each as often as it is to run. */
+  readonly runs: readonly SelectedTest[];
+  /** How many tests this part would run if all were selected. */
+  readonly count: number;
+  /** Whether a test that has failed still gets its further runs. */
+  readonly repeatsFailed: boolean;
+  readonly jobs: number | null;
+  /** How long each search draws trials. */
+  readonly forMs: number;
+  /** Null if the work is not divided. A part continues its unfinished results. */
+  readonly part: Part | null;
+  /** The options that all parts must have in common, as words. */
+  readonly options: readonly string[];
+  /** The command line that repeats a campaign. A suite has one for each test. */
+  readonly campaign?: string;
+}
+
+/**
+ * Loads the suite in a file or a directory, and applies the options. Starts nothing.
+ * @throws UsageError with all problems, or if no test is left
+ */
+export async function selectSuite(
+  path: string | undefined,
+  flags: SelectionOptions,
+): Promise<SelectedSuite> {
+  const problems: string[] = [];
+  const {
+    runs: repeat = 1,
+    jobs,
+    forMs = 0,
+    ...given
+  } = readSearchFlags({ ...flags, for: flags.for ?? WALKING_TIME }, problems);
+  const part = readWantedPart(flags.shard, problems);
+  if (problems.length > 0) throw new UsageError("invalid options:", problems);
+
+  const unfinished = part && findUnfinished(flags.out ?? "runs", "suite", part);
+  const seed = given.seed ?? unfinished?.header.seed ?? randomInt(2 ** 32);
+  const suite = await loadSuite(path, seed);
+
+  const allTests = suite.tests.map((test, index) => ({
+    index,
+    test,
+    seed: test.resolved.test.seed,
+  }));
+  const named = withFlags(selectTests(allTests, flags.only), given.seed, flags.only);
+  if (named.length === 0) {
+    const names = suite.tests.flatMap((test) => [test.name, ...listTrials(test)]).join(", ");
+    throw new UsageError("no test selected:", [
+      `no test contains --only "${flags.only}" (expected part of: ${names})`,
+    ]);
+  }
+  const tests = selectPart(named, part ?? WHOLE);
+  if (tests.length === 0) {
+    throw new UsageError("no test selected:", [
+      `--shard ${flags.shard ?? "from the environment"}: no test is left for this part (use fewer parts)`,
+    ]);
+  }
+
+  const runs = tests.flatMap((selected) =>
+    Array.from({ length: repeat * selected.test.runs }, (_, repetition) => {
+      // Repetitions use other seeds, unless the suite sets the seed.
+      const distance = selected.test.isSeeded ? 0 : repetition * SEEDS_PER_REPETITION;
+      return { ...selected, seed: (selected.seed + distance) % 2 ** 32 };
+    }),
+  );
+
+  return {
+    suite,
+    seed,
+    named,
+    runs,
+    count: selectPart(allTests, part ?? WHOLE).length,
+    repeatsFailed: repeat > 1,
+    jobs,
+    forMs,
+    part,
+    options: [`--for ${forMs}ms --runs ${repeat}`],
+  };
+}
+
+/**
+ * Selects the tests of this part. Every part runs each search, with a seed of its own. The other tests
+ * go to the parts in turn.
+ */
+function selectPart(tests: readonly SelectedTest[], part: Part): readonly SelectedTest[] {
+  return tests.flatMap((selected) => {
+    const { index, test, seed } = selected;
+    if (!test.resolved.test.nemesis.search) {
+      return index % part.count === part.index ? selected : [];
+    }
+    return { ...selected, seed: findSeedOfPart(seed, part) };
+  });
+}
+
+/**
+ * Selects the tests that --only names. If it matches no test, it stands for `trials`: a mix of a
+ * search, or the name of a trial.
+ */
+function selectTests(tests: readonly SelectedTest[], only?: string): readonly SelectedTest[] {
+  const exact = tests.filter(({ test }) => test.name === only);
+  const named =
+    exact.length > 0
+      ? exact
+      : tests.filter(({ test }) => only === undefined || test.name.includes(only));
+  if (named.length > 0 || only === undefined) return named;
+
+  return tests.flatMap(({ index, test, seed }) => {
+    const own = listTrials(test).filter((name) => name.includes(only));
+    const resolved = test.resolved.test.nemesis.search
+      ? narrowSearch(test.resolved, only, seed)
+      : narrowTest(test.resolved, own, seed);
+    return resolved === null ? [] : { index, seed, test: { ...test, name: only, resolved } };
+  });
+}
+
+/** Lists the shares of a search, or the names of the trials that a test selects. */
+export function listTrials({ resolved }: SuiteTest): readonly string[] {
+  const { search, trials } = resolved.test.nemesis;
+  if (search) return joinShares(listSubjects(resolved).subjects).map(({ name }) => name);
+  return trials ? [...new Set(createPlan(resolved).known.map(({ name }) => name))].sort() : [];
+}
+
+/**
+ * If --only selects one test, --seed replaces the seed of that test. With the whole name of the test
+ * this is the printed command that repeats a run, so there are no retries with other seeds.
+ */
+function withFlags(
+  tests: readonly SelectedTest[],
+  seed?: number,
+  only?: string,
+): readonly SelectedTest[] {
+  if (seed === undefined || only === undefined || tests.length !== 1) return tests;
+
+  const { index, test } = tests[0]!;
+  const retries = only === test.name ? 0 : test.retries;
+  return [{ index, seed, test: { ...test, retries } }];
+}
+
+/**
+ * The distance between the seeds of two repetitions. It exceeds the retries of any test, so that no
+ * retry has the seed of the next repetition.
+ */
+const SEEDS_PER_REPETITION = 101;
+
+/** Reads the options that suites, campaigns and sweeps have in common, and adds their `problems`. */
+export function readSearchFlags(flags: Given, problems: string[]) {
+  const readInteger = (name: string, min: number, max: number) =>
+    parseValue(`--${name}`, flags[name], integer({ min, max }), problems);
+  return {
+    seed: readInteger("seed", 0, 2 ** 32 - 1),
+    runs: readInteger("runs", 1, 1_000_000),
+    jobs: readInteger("jobs", 1, 256) ?? null,
+    forMs: parseValue("--for", flags["for"], duration({ min: 0, max: 30 * 86_400 }, "s"), problems),
+  };
+}

@@ -1,0 +1,137 @@
+/** Decides what the verdicts of runs mean for their test, and for the suite. Pure. */
+
+import type { RunVerdict } from "../../checker/judge.js";
+import { toValidity, type Validity } from "../../checker/verdict.js";
+import type { SuiteTest } from "../config/suite.js";
+import { hideInCommand } from "../core/secrets.js";
+import type { NextStep } from "../diagnosis/advice.js";
+import type { SuiteViolation } from "../diagnosis/defect-summary.js";
+import type { Outline } from "../diagnosis/outline.js";
+
+/** The outcome is unknown if the test is inconclusive and the suite does not accept that. */
+export type TestOutcome = "pass" | "fail" | "unknown";
+
+export interface Attempt {
+  /** The run directory with the worst verdict; null when the run failed. */
+  readonly dir: string | null;
+  /** The run directories that the other clusters of a search have kept. */
+  readonly otherDirs: readonly string[];
+  readonly seed: number;
+  /** The command that repeats this attempt. */
+  readonly command: string;
+  /** The verdict without the limits. */
+  readonly verdict: Validity;
+  readonly outcome: TestOutcome;
+  readonly because: string;
+  /** Its distinct defects, of all its clusters. */
+  readonly violations: readonly SuiteViolation[];
+  /** The stories of all its defects, as lines. */
+  readonly details: readonly string[];
+  /** The story of its first defect, as lines; shrunk if there was time. Empty if it has none. */
+  readonly story: readonly string[];
+  /** The folder of the rerun that the story is from, if it was shrunk. */
+  readonly shrunkDir?: string;
+  /** The failures that nodes have logged, in a sentence for each cluster that has any. */
+  readonly logged: readonly string[];
+  /** What the user can do if there is no outline. */
+  readonly nextStep?: NextStep | null;
+  /** Absent when the run failed. */
+  readonly outline?: Outline;
+  readonly tookMs: number;
+}
+
+export interface TestResult {
+  readonly name: string;
+  readonly index: number;
+  readonly expected: "valid" | "invalid";
+  readonly expect: readonly string[];
+  /** The outcome of the last attempt. */
+  readonly outcome: TestOutcome;
+  readonly because: string;
+  /** Whether it passed after an earlier attempt had not. */
+  readonly flaky: boolean;
+  /** All attempts, at least one. Only the last one can be conclusive. */
+  readonly attempts: readonly Attempt[];
+}
+
+/**
+ * Creates a result for a test that could not run to its end, or for a whole suite that could not
+ * start, so that a CI server shows the failure.
+ */
+export function describeFailure(
+  because: string,
+  name = "kvtest ci",
+  command = "npx kvtest ci",
+  nextStep: NextStep | null = "the-run-failed",
+): TestResult {
+  const failure = { outcome: "unknown", because } as const;
+  const attempt = {
+    ...failure,
+    dir: null,
+    otherDirs: [],
+    seed: 0,
+    command: hideInCommand(command),
+    verdict: "unknown",
+    violations: [],
+    details: [],
+    story: [],
+    logged: [],
+    nextStep,
+    tookMs: 0,
+  } as const;
+  return {
+    ...failure,
+    name,
+    index: 0,
+    expected: "valid",
+    expect: [],
+    flaky: false,
+    attempts: [attempt],
+  };
+}
+
+/** Compares the verdict with the expected one. */
+export function decideOutcome(
+  test: Pick<SuiteTest, "expected" | "unknown">,
+  { status, because }: Pick<RunVerdict, "status" | "because">,
+): { readonly outcome: TestOutcome; readonly because: string } {
+  if (status === "unknown") {
+    return { outcome: test.unknown === "pass" ? "pass" : "unknown", because };
+  }
+  if (test.expected === "valid") return { outcome: status === "valid" ? "pass" : "fail", because };
+  return status === "invalid"
+    ? { outcome: "pass", because: `invalid, as expected: ${because}` }
+    : { outcome: "fail", because: `the suite expects a violation, but none was found: ${because}` };
+}
+
+/**
+ * Whether to repeat the test. A proven violation is final. An unknown verdict may be decided by
+ * another run, and a limit may have been missed because the machine was busy.
+ */
+export function shouldRetry(
+  test: Pick<SuiteTest, "retries" | "unknown" | "expected">,
+  attempts: readonly Attempt[],
+): boolean {
+  const last = attempts.at(-1);
+  if (last === undefined || last.outcome === "pass" || attempts.length > test.retries) return false;
+  if (last.outcome === "unknown") return test.unknown === "retry";
+  return test.expected === "valid" && last.dir !== null && last.verdict !== "invalid";
+}
+
+/** Of an interrupted test, only a proven violation counts. */
+export const countsIfInterrupted = ({ verdict, outcome }: Attempt): boolean =>
+  verdict === "invalid" && outcome === "fail";
+
+export const judgeSuite = (
+  results: readonly { readonly outcome: TestOutcome }[],
+  isInterrupted: boolean,
+): Validity =>
+  toValidity({
+    isViolated: results.some(({ outcome }) => outcome === "fail"),
+    isUndecided: isInterrupted || results.some(({ outcome }) => outcome === "unknown"),
+  });
+
+/** A retry that passes does not take back what the nodes of an earlier attempt have logged. */
+export const listLogged = (attempts: readonly Attempt[]): readonly string[] => [
+  ...new Set(attempts.flatMap(({ logged }) => logged)),
+];

@@ -1,0 +1,242 @@
+/**
+ * The `results.jsonl` of a suite, a campaign, a sweep or reruns: a header, the records of its searches, and the result
+ * of each test. A part that was killed continues from its file, and the files of all parts are merged.
+ *
+ * The file is only appended to, so a process that was killed loses one line at most. Each line has a
+ * checksum that covers the one before, so a line that was changed or lost is noticed.
+ */
+
+import { createHash } from "node:crypto";
+import {
+  appendFileSync,
+  existsSync,
+  lstatSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  statSync,
+  truncateSync,
+} from "node:fs";
+import { dirname, join } from "node:path";
+import { isDeepStrictEqual } from "node:util";
+import { pick } from "es-toolkit";
+import * as z from "zod";
+import { parseJson } from "../../checker/base/json.js";
+import { readInput } from "../core/inputs.js";
+import type { ResolvedTest } from "../core/resolved-test.js";
+import { hideInOptions } from "../core/secrets.js";
+import { readVersionOfKvtest } from "../core/version.js";
+import { createDirectory, formatRunId } from "../directory/create-run.js";
+import type { TestResult } from "../gate/test-result.js";
+import type { RerunRecord } from "../rerun/reruns.js";
+import { PARTS_MAX, type Part, WHOLE } from "./parts.js";
+import { compareProgramStates, programStateSchema, readProgramState } from "./program-state.js";
+import { RESULTS_FILE, type SearchRecord } from "./records.js";
+
+const headerSchema = z.object({
+  kind: z.literal("header"),
+  version: z.string(),
+  startedAt: z.string(),
+  /** The folder of the file, as the paths in it begin. */
+  dir: z.string(),
+  /** The suite file, as the user named it. */
+  file: z.string(),
+  seed: z.int().nonnegative(),
+  part: z.object({ index: z.int().nonnegative(), count: z.int().positive().max(PARTS_MAX) }),
+  /** Only a part has it, because only a part can be continued or merged. */
+  program: programStateSchema.optional(),
+  /** The options that say what runs, and for how long. */
+  options: z.array(z.string()).readonly(),
+  tests: z
+    .array(
+      z.object({
+        name: z.string(),
+        index: z.int().nonnegative(),
+        expect: z.array(z.string()).readonly(),
+        expected: z.enum(["valid", "invalid"]),
+        unknown: z.enum(["fail", "retry", "pass"]),
+        database: z.string(),
+        faults: z.array(z.string()).readonly(),
+      }),
+    )
+    .readonly(),
+});
+export type SuiteHeader = Readonly<z.output<typeof headerSchema>>;
+
+/** A record, with the name of its test and the seed of that test's attempt. */
+type TestRecord = SearchRecord & { readonly test: string; readonly seed: number };
+
+type Line =
+  | SuiteHeader
+  | TestRecord
+  | { readonly kind: "result"; readonly result: TestResult }
+  | (RerunRecord & { readonly kind: "rerun" })
+  | { readonly kind: "end" };
+
+export type SuiteFile = NonNullable<ReturnType<typeof readSuiteFile>>;
+
+/**
+ * Reads the results in a folder. Returns null if they have no header. The checksums show that kvtest
+ * has written the other lines, so those are not validated field by field.
+ */
+export function readSuiteFile(dir: string) {
+  const read = readResults(join(dir, RESULTS_FILE));
+  const header = headerSchema.safeParse(read.lines[0]).data;
+  if (header === undefined) return null;
+
+  // The folder may have been moved. Its texts must not control a terminal.
+  const revise = (_: string, value: unknown): unknown =>
+    typeof value === "string"
+      ? value.replaceAll(header.dir, () => dir).replace(CONTROLS, "")
+      : value;
+  const whole = read.lines.filter((line) => line !== undefined);
+  const lines = JSON.parse(JSON.stringify(whole), revise) as readonly Line[];
+  const isRecord = (line: Line): line is TestRecord => ["trial", "cluster"].includes(line.kind);
+
+  return {
+    header,
+    dir,
+    records: lines.filter(isRecord),
+    /** The records that follow the last result, and so belong to a test that has not ended. */
+    open: lines.slice(lines.findLastIndex(({ kind }) => kind === "result") + 1).filter(isRecord),
+    reruns: lines.filter((line) => line.kind === "rerun"),
+    results: lines.flatMap((line) => (line.kind === "result" ? line.result : [])),
+    isFinished: !read.isTorn && lines.at(-1)!.kind === "end",
+    /** The number of the first line that is not as it was written, or follows a lost one. */
+    damaged: read.lines.indexOf(undefined) + 1 || null,
+  };
+}
+
+const CONTROLS = /[^\P{Cc}\n]/gu;
+
+/** Lists the folders with results in or below this path, which may also be such a file. */
+export function findResultFolders(path: string): readonly string[] {
+  if (!statSync(path).isDirectory()) return [dirname(path)];
+  if (existsSync(join(path, RESULTS_FILE))) return [path];
+
+  return readdirSync(path, { withFileTypes: true })
+    .filter((entry) => entry.isDirectory())
+    .map(({ name }) => join(path, name))
+    .sort()
+    .flatMap(findResultFolders);
+}
+
+/** What a command is about to run. */
+interface Planned extends Pick<SuiteHeader, "file" | "seed" | "options"> {
+  /** Null if the work is not divided. */
+  readonly part: Part | null;
+  readonly tests: readonly (Omit<SuiteHeader["tests"][number], "database" | "faults"> & {
+    readonly resolved: ResolvedTest;
+  })[];
+}
+
+/**
+ * Continues the unfinished results of the same part in `out`, or else begins new ones in a folder
+ * with this name. `earlier` is null in that case.
+ */
+export function openSuiteResults(out: string, name: string, planned: Planned) {
+  const { file, seed, options, part, tests } = planned;
+  const startedAt = new Date();
+  const databases = tests.map(({ resolved }) => resolved.database);
+  const wanted: SuiteHeader = {
+    kind: "header",
+    version: readVersionOfKvtest(),
+    startedAt: startedAt.toISOString(),
+    dir: "",
+    file,
+    seed,
+    part: part ?? WHOLE,
+    program: part === null ? undefined : readProgramState(databases, file),
+    options,
+    tests: tests.map(({ resolved: { test }, ...one }) => ({
+      ...pick(one, ["name", "index", "expect", "expected", "unknown"]),
+      database: test.database.title ?? test.database.name,
+      faults: test.nemesis.faults,
+    })),
+  };
+
+  const found = part && findUnfinished(out, name, part);
+  const isSame = found?.header.seed === seed && findDifference(found.header, wanted) === null;
+  const earlier = isSame ? found : null;
+  const id = `${formatRunId(startedAt)}-${nameFolder(name, part ?? WHOLE)}`;
+  const dir = earlier?.dir ?? join(out, createDirectory(out, id));
+  const header = earlier?.header ?? { ...wanted, dir };
+
+  const append = openResults(join(dir, RESULTS_FILE));
+  if (earlier === null) append(header);
+  return { dir, header, earlier, append };
+}
+
+/** The end of the name of a part's folder. */
+const nameFolder = (name: string, { index, count }: Part): string =>
+  count === 1 ? name : `${name}-${index + 1}-of-${count}`;
+
+/** The latest results with this name and of this part in `out`, unless they are finished or damaged. */
+export function findUnfinished(out: string, name: string, part: Part): SuiteFile | null {
+  const latest = (existsSync(out) ? readdirSync(out, { withFileTypes: true }) : [])
+    .filter((entry) => entry.isDirectory() && entry.name.includes(`-${nameFolder(name, part)}`))
+    .map((entry) => join(out, entry.name))
+    .filter((dir) => lstatSync(join(dir, RESULTS_FILE), { throwIfNoEntry: false })?.isFile())
+    .sort()
+    .at(-1);
+  const file = latest === undefined ? null : readSuiteFile(latest);
+  const canGoOn = file?.header.program && !file.isFinished && file.damaged === null;
+  return canGoOn && isDeepStrictEqual(file.header.part, part) ? file : null;
+}
+
+/** Says why two headers are not those of the same search, or returns null. Seeds may differ. */
+export function findDifference(a: SuiteHeader, b: SuiteHeader): string | null {
+  const differ = (what: string, one: unknown, other: unknown): string | null =>
+    isDeepStrictEqual(one, other) ? null : `${what} ${String(one)}, not ${String(other)}`;
+  const listNames = ({ tests }: SuiteHeader) => tests.map(({ name }) => name);
+  return (
+    differ("kvtest", a.version, b.version) ??
+    differ("number of parts", a.part.count, b.part.count) ??
+    differ("options", a.options.join(" "), b.options.join(" ")) ??
+    differ("tests", listNames(a), listNames(b)) ??
+    (a.program && b.program ? compareProgramStates(a.program, b.program) : null)
+  );
+}
+
+/**
+ * Returns a function that appends a line. Half a line, as a killed process may have left, is
+ * removed first.
+ */
+function openResults(file: string): (line: object) => void {
+  mkdirSync(dirname(file), { recursive: true });
+  const bytes = existsSync(file) ? readFileSync(file) : Buffer.alloc(0);
+  const length = bytes.lastIndexOf("\n") + 1;
+  if (length < bytes.length) truncateSync(file, length);
+
+  // The next checksum continues from that of the last whole line.
+  let { sum } = splitLine(bytes.toString("utf8", 0, length).split("\n").at(-2) ?? "");
+
+  return (line) => {
+    const json = JSON.stringify(hideInOptions(line));
+    sum = checksum(sum, json);
+    appendFileSync(file, `${json.slice(0, -1)},"sum":"${sum}"}\n`);
+  };
+}
+
+/**
+ * Reads the lines of a results file. A line is undefined if it is not as it was written, or follows
+ * a lost one. `isTorn` says whether half a line follows the last one.
+ */
+function readResults(file: string) {
+  const texts = readInput(file).split("\n");
+  const isTorn = texts.pop() !== "";
+  const split = texts.map(splitLine);
+  const lines = split.map(({ json, sum }, i) =>
+    sum === checksum(split[i - 1]?.sum ?? "", json) ? parseJson(json) : undefined,
+  );
+  return { lines, isTorn };
+}
+
+const checksum = (previous: string, json: string): string =>
+  createHash("sha256").update(previous).update(json).digest("hex").slice(0, 16);
+
+/** Takes the checksum out of a line. It is empty if the line has none. */
+function splitLine(text: string): { readonly json: string; readonly sum: string } {
+  const [, start, sum = ""] = /^(.*),"sum":"(\w+)"}\r?$/s.exec(text) ?? [];
+  return { json: start === undefined ? text : `${start}}`, sum };
+}

@@ -1,0 +1,176 @@
+/**
+ * Runs the tests of suites, sweeps and campaigns side by side, each in a worker process.
+ * Simulations share workers, because a process for each would spend most of its time on loading
+ * code. So do the many clusters of a search, unless they need code of the user. If a worker dies,
+ * only its current runs are lost.
+ */
+
+import { availableParallelism } from "node:os";
+import { explainNoDataDisk } from "../../nemesis/host/data-disk.js";
+import { killChild } from "../../nemesis/host/run-program.js";
+import { Guardian } from "../cluster/guardian.js";
+import { hasOwnCode } from "../config/resolve-test.js";
+import type { ResolvedTest } from "../core/resolved-test.js";
+import { keepProof } from "../harness/keep-proof.js";
+import { chooseNetwork, requireResources } from "../harness/requirements.js";
+import type { RunControls } from "../harness/run-controls.js";
+import { packTest, TestWorker } from "../harness/worker.js";
+import { REFERENCE } from "../reference/reference.js";
+import type { FinishedRun } from "../run/result.js";
+import { countCores } from "./machine.js";
+
+interface RunnerOptions {
+  /** The name under which the workers appear in the list of processes. */
+  readonly label: string;
+  /** Stops the runs in progress. */
+  readonly signal: AbortSignal;
+  /** What becomes of the output of the user's code. Default: ignore. */
+  readonly output?: "inherit" | "ignore";
+}
+
+/** Calls `work` with a new runner. No worker process is left when the promise settles. */
+export async function withRunner<T>(options: RunnerOptions, work: (runner: Runner) => Promise<T>) {
+  const runner = new Runner(options);
+  try {
+    return await work(runner);
+  } finally {
+    await runner.close();
+  }
+}
+
+/** The nodes of a cluster need about twice as much processor time as the worker that drives them. */
+const SHARED_WORKERS_MAX = Math.ceil(availableParallelism() / 3);
+
+/** A worker that runs several clusters at once. */
+interface SharedWorker {
+  readonly worker: Promise<TestWorker>;
+  /** The programs that it has (see `identifyPrograms`). */
+  readonly programs: string;
+  /** The number of its runs. */
+  runs: number;
+}
+
+type RunJob = (worker: TestWorker) => Promise<FinishedRun>;
+
+export class Runner {
+  readonly #options: RunnerOptions;
+  /** Kills the workers if this process is killed. Each run has its own guardian for its nodes. */
+  readonly #guardian: Guardian;
+  readonly #workers = new Set<TestWorker>();
+  /** The workers that have ended a simulation, and wait for another. */
+  readonly #idle: TestWorker[] = [];
+  readonly #shared = new Set<SharedWorker>();
+
+  constructor(options: RunnerOptions) {
+    this.#options = options;
+    this.#guardian = new Guardian(options.label);
+  }
+
+  /** Does what `runResolvedTest` does, in a worker. A cluster of a search may share that. */
+  run(test: ResolvedTest, controls: RunControls, isInSearch = false): Promise<FinishedRun> {
+    const { signal: own = this.#options.signal, observer: _, pickTrial, ...options } = controls;
+    const signal = AbortSignal.any([this.#options.signal, own]);
+    const sharesWorker = isInSearch && canShareWorker(test);
+    return keepProof(test, controls, (observer) => {
+      const job = { test: packTest(test), options, sharesWorker };
+      const run = (worker: TestWorker) => worker.run(job, { signal, observer, pickTrial });
+      return sharesWorker ? this.#runShared(test, run) : this.#runAlone(test, run);
+    });
+  }
+
+  async close(): Promise<void> {
+    for (const { child } of this.#workers) killChild(child);
+    await Promise.all([...this.#workers].map(({ ended }) => ended));
+    await this.#guardian.close();
+  }
+
+  async #runShared(test: ResolvedTest, run: RunJob): Promise<FinishedRun> {
+    const shared = this.#findShared(test);
+    shared.runs++;
+    const worker = await shared.worker;
+    try {
+      return await run(worker);
+    } finally {
+      if (--shared.runs === 0) {
+        this.#shared.delete(shared);
+        await worker.close();
+      }
+    }
+  }
+
+  async #runAlone(test: ResolvedTest, run: RunJob): Promise<FinishedRun> {
+    // After anything but a simulation that has ended well, the worker exits by itself.
+    const isSimulated = test.test.simulated === true;
+    const idle = isSimulated ? this.#idle.pop() : undefined;
+    const worker = idle && this.#workers.has(idle) ? idle : await this.#start(test);
+    const result = await run(worker);
+    if (isSimulated) this.#idle.push(worker);
+    return result;
+  }
+
+  #findShared(test: ResolvedTest): SharedWorker {
+    const programs = identifyPrograms(test);
+    const running = [...this.#shared].filter((one) => one.programs === programs);
+    return running.length < SHARED_WORKERS_MAX
+      ? this.#startShared(test, programs)
+      : running.toSorted((a, b) => a.runs - b.runs)[0]!;
+  }
+
+  #startShared(test: ResolvedTest, programs: string): SharedWorker {
+    const shared = { programs, runs: 0, worker: this.#start(test) };
+    const forget = (): void => void this.#shared.delete(shared);
+    this.#shared.add(shared);
+    shared.worker.then(({ ended }) => ended).then(forget, forget);
+    return shared;
+  }
+
+  async #start(test: ResolvedTest): Promise<TestWorker> {
+    const { label, output = "ignore" } = this.#options;
+    // The command has printed the notes.
+    const programs = await requireResources(test, () => undefined);
+    const worker = new TestWorker({
+      privateNetwork: (await isPrivate(test)) ? (programs?.env ?? {}) : null,
+      output,
+      label,
+    });
+
+    const { pid } = worker.child;
+    this.#workers.add(worker);
+    if (pid !== undefined) this.#guardian.watch(pid, { group: pid });
+    void worker.ended.finally(() => {
+      if (pid !== undefined) this.#guardian.forget(pid);
+      this.#workers.delete(worker);
+    });
+    return worker;
+  }
+}
+
+/**
+ * Code of the user may keep state in its module, which the clusters would then share. Disks for power
+ * failures are mounted in the namespace of the worker, where they would disturb other sandboxes.
+ */
+function canShareWorker({ test, database }: ResolvedTest): boolean {
+  const mountsDisks = test.nemesis.faults.includes("damage") && explainNoDataDisk() === null;
+  return database.canShareProcess === true && !test.simulated && !hasOwnCode(test) && !mountsDisks;
+}
+
+/** Returns how many clusters may run at once, or null for as many as the machine has room for. */
+export async function limitJobs(
+  resolved: ResolvedTest,
+  jobs: number | null,
+): Promise<number | null> {
+  const { test } = resolved;
+  if (test.database.isAttached === true || test.network === "hosts") return 1;
+  // A simulation never waits, so it uses a whole core.
+  if (test.simulated === true) return jobs ?? Math.ceil(countCores());
+  // Without namespaces, two clusters of an unknown store might find each other, or use the same files.
+  return jobs ?? (test.database.name === REFERENCE || (await isPrivate(resolved)) ? null : 1);
+}
+
+/** Whether each cluster of the test has a network of its own. */
+const isPrivate = async ({ test }: ResolvedTest): Promise<boolean> =>
+  (await chooseNetwork(test, null, () => undefined)) === "outside";
+
+/** Returns the same text for tests with the same programs and kind of network. */
+const identifyPrograms = ({ test, loaded: { origin, options } }: ResolvedTest): string =>
+  JSON.stringify([origin, options["dbBin"], options["dbImage"], test.network]);

@@ -1,0 +1,205 @@
+/** The table that compares the settings of a sweep, for the terminal and the top of the page. */
+
+import { groupBy, maxBy, minBy } from "es-toolkit";
+import { addTo } from "../../checker/base/lists.js";
+import {
+  formatCount,
+  formatList,
+  formatPercent,
+  formatRate,
+  formatTable,
+  wrap,
+} from "../../checker/base/text.js";
+import { formatLatency } from "../../checker/run/performance-text.js";
+import { formatSetting } from "../config/axes.js";
+import { STALE } from "../diagnosis/scorecard.js";
+import type { SweepReport } from "./report.js";
+import { findNeeded, isGuaranteed, type Property, type SettingSummary } from "./rows.js";
+
+export interface SweepColumn {
+  readonly title: string;
+  readonly format: (setting: SettingSummary) => string;
+  /** What it says, unless the title is enough. */
+  readonly legend?: string;
+  /** Set if the load without faults is enough to fill it. */
+  readonly isFigure?: boolean;
+}
+
+/** The sentence above the table. It names the values of `--set` that all rows share. */
+export function describeSweep({ settings, fixed, database, faults }: SweepReport): string {
+  // A sweep chooses the settings of the workload itself, and only the page lists them.
+  const shared = Object.entries(fixed).filter(([field]) => /^set (?!workload\.)/.test(field));
+  const own = shared.length > 0 ? `, with ${formatSetting(Object.fromEntries(shared))}` : "";
+  const under = faults.length === 0 ? "without faults" : `under ${formatList(faults)}`;
+  const begun = settings.filter(({ properties }) => properties.length > 0).length;
+  const some = begun < settings.length ? `${begun} of ` : "";
+  return `Compared ${some}${formatCount(settings.length, "setting")} of ${database}${own}, ${under}:`;
+}
+
+export const findProperty = ({ properties }: SettingSummary, name: string): Property | undefined =>
+  properties.find((one) => one.name === name);
+
+const SOME = "some";
+
+/** The share is that of the load without faults, because only there all settings get the same requests. */
+function formatStale(setting: SettingSummary, hadFaults = true): string {
+  const { staleShare, reads } = setting;
+  const { status, answer } = findProperty(setting, STALE) ?? {};
+  if (status === "valid") return answer!;
+  if (reads.stale === 0 && status === "invalid") return SOME;
+  if (reads.stale === 0 && staleShare === null) return "?";
+
+  // Where one read is more than a percent, a share would look more exact than it is.
+  const share = reads.total < 100 ? `${reads.stale} of ${reads.total}` : formatPercent(staleShare!);
+  // Beside settings that went through faults, a share of 0 would look like a result of those.
+  return reads.stale === 0 && hadFaults ? `${share}?` : share;
+}
+
+/** Successful reads and writes per second. */
+export const sumThroughput = ({ read, write }: SettingSummary): number | null =>
+  (read ?? write) && (read?.throughput ?? 0) + (write?.throughput ?? 0);
+
+/** What theory guarantees, in the words of `--expect`. Linearizability includes the others. */
+function formatGuarantees({ properties }: SettingSummary, all: readonly SettingSummary[]): string {
+  if (properties.length === 0) return "?";
+
+  const words = new Set(properties.filter((one) => isGuaranteed(one, all)).map(findNeeded));
+  return words.has("linearizable") ? "linearizable" : [...words].join(", ") || "nothing";
+}
+
+/** Such as `2 down`, `4 down, not n1` or `none: reads stop`. */
+function formatSurvival({ survives }: SettingSummary): string {
+  if (survives === null) return "?";
+
+  const { count, except, tried } = survives;
+  if (count === 0) return `none: ${tried.find(({ blocked }) => blocked)!.blocked}s stop`;
+  return `${count} down${except ? `, not ${except}` : ""}`;
+}
+
+/** The columns after the name of the setting. */
+export function listColumns({
+  settings,
+  isClosedLoop,
+  faults,
+}: SweepReport): readonly SweepColumn[] {
+  // A weaker model that only some settings promise was not checked for the others.
+  const all = settings.flatMap(({ properties }) => properties);
+  const compared = all.filter(
+    ({ name, checker, isExpected }) =>
+      checker !== "consistency" || name === "linearizable" || isExpected,
+  );
+  const ofProperties = [...new Set(compared.map(({ name }) => name))].map((title): SweepColumn => {
+    if (title !== STALE) return { title, format: (one) => findProperty(one, title)?.answer ?? "?" };
+
+    const legend = `the share under the load without faults, or "${SOME}" if there were any only at other times`;
+    return { title, format: (one) => formatStale(one, faults.length > 0), legend, isFigure: true };
+  });
+  const ofLatencies = (["write", "read"] as const).map((title): SweepColumn => {
+    const format: SweepColumn["format"] = (one) =>
+      one[title] ? formatLatency(one[title].p50) : "?";
+    return { title, format, legend: "the median time without faults", isFigure: true };
+  });
+
+  return [
+    ...ofProperties,
+    // kvtest knows no theory for the settings of a user's store, so it must not deny a guarantee.
+    all.some((one) => isGuaranteed(one, settings)) && {
+      title: "guarantees",
+      format: (one: SettingSummary) => formatGuarantees(one, settings),
+      legend: "what theory or the definition promises; the other columns are what the runs showed",
+    },
+    isClosedLoop && {
+      title: "throughput",
+      format: (one: SettingSummary) =>
+        sumThroughput(one) === null ? "?" : formatRate(sumThroughput(one)!),
+      isFigure: true,
+    },
+    ...ofLatencies,
+    settings.some(({ survives, obstacle }) => survives ?? obstacle) && {
+      title: "survives",
+      format: formatSurvival,
+      legend:
+        "how many nodes were down while the others read and wrote every key, rightly or not. Each node is tried alone, and then one group of each size",
+    },
+  ].filter((column) => column !== false);
+}
+
+/** Smaller ratios between the loads of two settings are chance. */
+const UNEQUAL_LOAD = 1.25;
+
+/** Says what limits the figures, and why a cell is "?" although its setting has a verdict. */
+export function listNotes(report: SweepReport, isWhole = true): readonly string[] {
+  const { settings, isClosedLoop } = report;
+  const byNote = new Map<string, string[]>();
+  for (const one of settings) {
+    const { name, properties, status, write, read, wasBusy, obstacle } = one;
+    const open = listColumns(report)
+      .filter(({ format }) => isWhole && status !== "unknown" && format(one).endsWith("?"))
+      .flatMap(({ title }) => findProperty(one, title) ?? []);
+    const notes = [
+      ...Object.entries(groupBy(open, ({ detail }) => detail)).map(
+        ([detail, same]) =>
+          `? ${same.map((row) => row.name).join(", ")}: ${detail.replace(/\.$/, "")}`,
+      ),
+      properties.length > 0 &&
+        !(write && read) &&
+        "? latency: too few requests succeeded within --time-limit",
+      properties.some((one) => findNeeded(one) === "limit" && one.status === "invalid") &&
+        "a limit also counts the time with faults, unlike the columns write and read",
+      obstacle && `? survives: ${obstacle}`,
+      wasBusy && "the latencies may be too long, because this machine was at times too busy",
+    ];
+    for (const note of notes) if (note) addTo(byNote, note, name);
+  }
+
+  // Clients that cannot keep up flatter the latency of their setting.
+  const loads = settings
+    .filter((one) => one.write && !isClosedLoop)
+    .map((one) => ({ name: one.name, rate: sumThroughput(one)! }));
+  const least = minBy(loads, ({ rate }) => rate);
+  const most = maxBy(loads, ({ rate }) => rate);
+  const unequal =
+    least && most && UNEQUAL_LOAD * least.rate < most.rate && !("rate" in settings[0]!.setting)
+      ? [
+          `The load differed: ${formatRate(least.rate)} with ${least.name}, ${formatRate(most.rate)} with ${most.name}. Lower --rate, or raise --concurrency.`,
+        ]
+      : [];
+  return [...[...byNote].map(([note, names]) => `${note} (${formatList(names)})`), ...unequal];
+}
+
+/**
+ * Formats the table with one line for each setting, and with its notes. If that is wider than `width`,
+ * the guarantees are left to the page, and then the settings get numbers. `isWhole` is false for the
+ * first table, which has only the figures.
+ */
+export function formatSweepTable(
+  report: SweepReport,
+  width: number,
+  isWhole = true,
+): readonly string[] {
+  const { settings } = report;
+  const format = (columns: readonly SweepColumn[], isNumbered = false): readonly string[] => {
+    const titles = ["setting", ...columns.map(({ title }) => title)].map((title) => {
+      const middle = title.indexOf(" ", title.length / 2 - 1);
+      return middle < 0 ? ["", title] : [title.slice(0, middle), title.slice(middle + 1)];
+    });
+    const head = [0, 1].map((line) => titles.map((words) => words[line]!));
+    const rows = settings.map((one, i) => [
+      isNumbered ? `(${i + 1})` : one.name,
+      ...columns.map((column) => column.format(one)),
+    ]);
+    return formatTable([...head, ...rows].filter((row) => row.some(Boolean)));
+  };
+
+  const all = listColumns(report).filter(({ isFigure }) => isWhole || isFigure);
+  const fewer = all.filter(({ title }) => title !== "guarantees");
+  const table = [format(all), format(fewer)].find((lines) =>
+    lines.every(({ length }) => length <= width),
+  );
+  const names = table ? [] : settings.map(({ name }, i) => `(${i + 1}) ${name}`);
+  const some = settings.some((one) => formatStale(one) === SOME)
+    ? [`${SOME}: there were stale reads, but none under the load without faults`]
+    : [];
+  const notes = [...names, ...some, ...listNotes(report, isWhole)];
+  return [...(table ?? format(fewer, true)), ...notes.flatMap((note) => wrap(note, width))];
+}

@@ -1,0 +1,336 @@
+/** What a sweep says about made-up stores. */
+
+import { expect, test } from "vitest";
+import type { Guarantees } from "../../src/core/guarantees.js";
+import { listFaults } from "../../src/core/trial.js";
+import { drawTrial } from "../../src/plan/shares.js";
+import { renderSweep } from "../../src/sweep/page.js";
+import { SHARES } from "../../src/sweep/plan.js";
+import { describeSweep, formatSweepTable, listNotes } from "../../src/sweep/table.js";
+import { longTest } from "../support/long-tests.js";
+import { defineStore, plan, play, report, type Store, WALK_MS } from "./play-sweep.js";
+
+async function sweep(flags: Record<string, unknown>, stores: readonly Store[]) {
+  const planned = await plan(flags);
+  const ended = report(planned, play(planned, stores, { forMs: 100 * WALK_MS }));
+  const { title, sentences } = ended.recommendation;
+  const joinLines = (lines: readonly string[]): string =>
+    lines.join("\n").replaceAll("\u00a0", " ");
+  return {
+    ...ended,
+    text: joinLines([title, ...sentences]),
+    table: joinLines(formatSweepTable(ended, 100)),
+  };
+}
+
+const QUORUM = { mode: "quorum", nodes: "3", readQuorum: "2" };
+
+test("quorums that do not overlap are not recommended, although no stale read was seen", async () => {
+  const { text, table } = await sweep({ ...QUORUM, readQuorum: "1,2", writeQuorum: "1..3" }, [
+    { ms: 2, stale: 158, survives: 2 },
+    { ms: 2 },
+    { ms: 4, violates: ["fresh", "linearizable"] },
+    { ms: 6, violates: ["linearizable"] },
+    { ms: 5, survives: 0 },
+    { ms: 5, survives: 0 },
+  ]);
+  expect(table).toMatchInlineSnapshot(`
+    "                       stale   lost
+    setting  linearizable  reads   writes  converges  guarantees      write   read    survives
+    R=1 W=1  no            15.8 %  none    yes        nothing         2.0 ms  1.0 ms  2 down
+    R=2 W=1  yes           none    none    yes        nothing         2.0 ms  1.0 ms  1 down
+    R=1 W=2  no            some    none    yes        durable         4.0 ms  1.0 ms  1 down
+    R=2 W=2  no            none    none    yes        fresh, durable  6.0 ms  1.0 ms  1 down
+    R=1 W=3  yes           none    none    yes        fresh, durable  5.0 ms  1.0 ms  none: writes stop
+    R=2 W=3  yes           none    none    yes        fresh, durable  5.0 ms  1.0 ms  none: writes stop
+    some: there were stale reads, but none under the load without faults"
+  `);
+  expect(text).toMatchInlineSnapshot(`
+    "Use R=2 W=2
+    R=2 W=2 (writes wait for 2 of 3 replicas, reads ask 2 of 3 replicas) guarantees fresh reads and durable writes: every read asks a replica that has the latest write, and each write is stored on 2 nodes.
+    This assumes that the clocks of the nodes agree, because the write with the latest timestamp wins."
+  `);
+});
+
+test("a write that waits for no follower is not recommended, and a quorum says what it counts", async () => {
+  const stores = [1, 3].map((ms) => ({ ms, needs: "n1" }));
+  const { text, table } = await sweep({ writeQuorum: "0,2" }, stores);
+  expect(text).toMatchInlineSnapshot(`
+    "Use W=2
+    W=2 (2 followers and the leader) guarantees fresh reads and durable writes: the leader answers all reads, and each write is stored on 3 nodes."
+  `);
+  expect(table).toContain("1 down, not n1");
+});
+
+test("of equally safe settings, the one that survives the most comes first, and then the fastest", async () => {
+  const recommend = async (...stores: Store[]) =>
+    (await sweep({ writeQuorum: "1..3" }, stores)).recommendation.setting;
+
+  expect(await recommend({ ms: 1 }, { ms: 9, survives: 2 }, { ms: 5, survives: 2 })).toBe(2);
+  expect(await recommend({ survives: 3, needs: "n1" }, { ms: 9 }, { survives: 0 })).toBe(1);
+});
+
+test("a sweep says if two settings do not clearly differ in speed", async () => {
+  const { text } = await sweep({ writeQuorum: "1..3" }, [{ ms: 100 }, { ms: 103 }, { ms: 150 }]);
+  expect(text).toContain("difference in speed from W=2 was measured");
+});
+
+test("a guarantee that one setting breaks counts for no other", async () => {
+  const { recommendation } = await sweep({ ...QUORUM, writeQuorum: "2,3" }, [{ stale: 1 }, {}]);
+  expect(recommendation).toMatchObject({ setting: 1, isGuaranteed: false });
+});
+
+test("a setting that crashes or is not tested is not recommended, and equal reasons are said once", async () => {
+  const { text } = await sweep({ writeQuorum: "1..5" }, [
+    { fault: "crashes in walks" },
+    { fault: "does not start" },
+    { fault: "does not start" },
+    { fault: "is never affected" },
+    { ms: 9 },
+  ]);
+  expect(text).toMatchInlineSnapshot(`
+    "Use W=5
+    W=5 (5 followers and the leader) guarantees fresh reads and durable writes: the leader answers all reads, and each write is stored on 6 nodes.
+    Invalid with W=1: n1 crashed.
+    No verdict with W=2 and W=3: n2 did not start.
+    No verdict with W=4: No partition had an effect in 3 trials. No kill had an effect in 3 trials. No pause had an effect in 3 trials. No delay had an effect in 3 trials. No power failure had an effect in 3 trials."
+  `);
+});
+
+test("without a recommendation, the conclusion says what is wrong with every setting", async () => {
+  const { text } = await sweep({ ...QUORUM, writeQuorum: "1..3" }, [
+    { stale: 1 },
+    { fault: "does not start" },
+    { stale: 1 },
+  ]);
+  expect(text.split("\n")).toEqual([
+    "No recommendation",
+    'Invalid with W=1 and W=3: A run violated "stale reads".',
+    "No verdict with W=2: n2 did not start.",
+    "To ask for less, name what you need with --expect.",
+  ]);
+});
+
+test("what the user expects replaces the default", async () => {
+  const flags = { ...QUORUM, writeQuorum: "1,2" };
+  const stores = [{ stale: 100 }, { ms: 6 }];
+  expect((await sweep(flags, stores)).recommendation.setting).toBe(1);
+  expect((await sweep({ ...flags, expect: "converges" }, stores)).recommendation.setting).toBe(0);
+});
+
+test("without faults, a recommendation does not speak of durable writes", async () => {
+  const { text } = await sweep({ ...QUORUM, writeQuorum: "2,3", nemesis: "none" }, [{}, { ms: 5 }]);
+  expect(text).toMatchInlineSnapshot(`
+    "Use W=2
+    W=2 (writes wait for 2 of 3 replicas) guarantees fresh reads: every read asks a replica that has the latest write.
+    This assumes that the clocks of the nodes agree, because the write with the latest timestamp wins."
+  `);
+});
+
+const STALE = { stale: 20 };
+const UNDECIDED = { undecided: ["durable"] } as const;
+
+test.each<[string, string, Store, Store]>([
+  ["valid", "a weak setting fails beside a safe one", STALE, {}],
+  ["valid", "a setting has no verdict beside a safe one", UNDECIDED, {}],
+  ["invalid", "every setting fails", STALE, { violates: ["durable"] }],
+  [
+    "invalid",
+    "every setting crashes",
+    { fault: "crashes in walks" },
+    { fault: "crashes in walks" },
+  ],
+  ["unknown", "one fails, and the other has no verdict", STALE, UNDECIDED],
+  [
+    "unknown",
+    "no fault has an effect",
+    { fault: "is never affected" },
+    { fault: "is never affected" },
+  ],
+])("a sweep is %s if %s", async (status, _, ...stores) => {
+  expect((await sweep({ ...QUORUM, writeQuorum: "1,2" }, stores)).recommendation.status).toBe(
+    status,
+  );
+});
+
+test("before a setting has its walks, its row has only the figures, and nothing is recommended", async () => {
+  const planned = await plan({ ...QUORUM, writeQuorum: "1..3" });
+  const measured = play(planned, [STALE, { ms: 4 }, {}]).slice(0, 4);
+  const early = report(planned, measured, true);
+
+  expect(formatSweepTable(early, 100).join("\n")).toMatchInlineSnapshot(`
+    "                       stale  lost
+    setting  linearizable  reads  writes  converges  guarantees      write   read
+    W=1      no            2.0 %  ?       ?          nothing         1.0 ms  1.0 ms
+    W=2      ?             0 %    ?       ?          fresh, durable  4.0 ms  1.0 ms
+    W=3      ?             ?      ?       ?          ?               ?       ?
+    ? lost writes, converges: The sweep ended before it was tested (W=1)"
+  `);
+  expect(early.recommendation).toMatchObject({ status: "unknown", setting: null });
+});
+
+longTest("no setting of a database that promises nothing is called safe", async () => {
+  const flags = { db: defineStore(), set: ["W=1..3"], expect: "fresh,durable" };
+  const ended = await sweep(flags, [STALE, { ms: 2 }, { ms: 3 }]);
+  expect(ended.text).toMatchInlineSnapshot(`
+    "Try W=2, but no setting guarantees fresh reads and durable writes
+    W=2 is the best setting in which no violation of that was seen, which does not make it safe."
+  `);
+
+  const page = await renderSweep(ended, ".");
+  expect(page).toContain(
+    '<a href="clusters/0: figures 0/report.html"><span class="verdict invalid">',
+  );
+  expect(page).toContain("Stale reads. W=1: 2.0 %; W=2: 0 %; W=3: 0 %");
+  expect(page).toContain("Median latency of writes. W=1: ");
+  expect(page).not.toContain("<b>guarantees:</b>");
+});
+
+test("what the runs left open is ? with its reason, even if theory guarantees it", async () => {
+  const { table, text } = await sweep({ ...QUORUM, writeQuorum: "2,3" }, [UNDECIDED, {}]);
+  expect(table).toMatch(/^W=2 +\? +0 %\? +\? +\? +fresh, durable /m);
+  expect(text).toMatch(/^Use W=3\n[^]*No verdict with W=2: .*"lost writes" open: no key was read/);
+});
+
+test("what a setting survives is ? if the machine was too busy to find out", async () => {
+  const { table, settings } = await sweep({ writeQuorum: "1,2" }, [{ isStarved: true }, {}]);
+  expect(table).toMatch(/^W=1 .* ms +\?\nW=2 .* 1 down$/m);
+  expect(settings[0]!.untested.map(({ why }) => why)).toContain("the machine was too busy");
+
+  const alone = await sweep({ writeQuorum: "1" }, [{ isStarved: true }]);
+  expect(alone.table).toMatch(/ survives\n.* \?\n\? survives: the machine was too busy /);
+});
+
+test("a promise that one setting refutes is shown for none", async () => {
+  const db = defineStore({ promises: { registers: "linearizable" } });
+  const format = async (...stores: Store[]) => (await sweep({ db, set: ["W=1,2"] }, stores)).table;
+  expect(await format({}, {})).toContain("guarantees");
+  expect(await format(STALE, {})).not.toContain("guarantees");
+});
+
+test("the notes name the settings whose figures are missing, late or of a smaller load", async () => {
+  const few = { ms: 1, isLowerBound: false, hasFewSamples: true };
+  const ended = await sweep({ writeQuorum: "1..4" }, [
+    {},
+    { write: { p50: few } },
+    { wasBusy: true },
+    { write: { throughput: 5 } },
+  ]);
+  expect(listNotes(ended)).toMatchInlineSnapshot(`
+    [
+      "? latency: too few requests succeeded within --time-limit (W=2)",
+      "the latencies may be too long, because this machine was at times too busy (W=3)",
+      "The load differed: 55/s with W=4, 100/s with W=1. Lower --rate, or raise --concurrency.",
+    ]
+  `);
+});
+
+test("long names give way to numbers, so that each setting keeps one line", async () => {
+  const set = [`W=${"a".repeat(60)},${"b".repeat(60)}`];
+  const { table } = await sweep({ db: defineStore(), set }, [{}, {}]);
+  expect(table).toMatch(/^\(1\) +yes .* 1 down\n\(2\) +yes .* 1 down\n\(1\) W=a+\n/m);
+});
+
+test("the heading names the shared settings, and the faults that have taken effect", async () => {
+  const flags = { ...QUORUM, writeQuorum: "1,2", set: ["read-repair=off"], nemesis: "kill" };
+  expect(describeSweep(await sweep(flags, [{}, {}]))).toMatchInlineSnapshot(
+    `"Compared 2 settings of kvtest's own reference store, quorum mode, with read-repair=off, under kill:"`,
+  );
+});
+
+test("a sweep tests the power failures that a definition promises to survive, or says that it does not", async () => {
+  const db = defineStore({ survives: ["power-failure"] });
+  const planFirst = async (flags: object) =>
+    (await plan({ db, set: ["W=1,2"], ...flags })).settings[0]!;
+
+  const whole = await planFirst({});
+  expect(whole.shares.flatMap(({ effects }) => effects)).toContain("power failure");
+  const { untested } = await planFirst({ nemesis: "partition" });
+  expect(untested.map(({ what }) => what)).toContain("power-failure");
+});
+
+test("to see what a store in memory survives, its nodes are paused and not killed", async () => {
+  const listKinds = async (fields: object) => {
+    const { settings } = await plan({ db: defineStore({ repair: "1s", ...fields }) });
+    const { shares, resolved } = settings[0]!;
+    const share = shares.find(({ name }) => name.endsWith(SHARES.moreDown))!;
+    const walk = "own" in share ? [drawTrial(resolved, share.own, { number: 0 })] : [];
+    return [...new Set(listFaults(walk).map(({ fault }) => fault.f))];
+  };
+  expect(await listKinds({})).toEqual(["kill"]);
+  expect(await listKinds({ withoutFaults: ["kill-all"] })).toEqual(["pause"]);
+});
+
+test.each<[string, Record<string, unknown>, readonly (keyof Guarantees)[]]>([
+  [
+    "a stated promise",
+    { db: defineStore({ promises: { registers: "linearizable" } }) },
+    ["durable", "fresh", "linearizable"],
+  ],
+  ["no promise of registers", { db: defineStore({ promises: { registers: null } }) }, []],
+  ["etcd", { db: "etcd" }, ["durable", "fresh", "linearizable"]],
+  ["etcd with local reads", { db: "etcd", set: ["reads=serializable"] }, ["durable"]],
+  [
+    "Redis with a failover, even without faults",
+    { db: "redis", set: ["wait=2"], nemesis: "none" },
+    [],
+  ],
+  ["all followers", { writeQuorum: "all", readFrom: "any" }, ["durable", "fresh"]],
+  ["all followers but one", { writeQuorum: "3", readFrom: "any" }, ["durable"]],
+  ["naive failover", { set: ["failover=naive"] }, []],
+  ["sloppy quorums", { mode: "quorum", set: ["replicas=3", "sloppy-quorum=on"] }, []],
+  ["quorums with wrong clocks", { ...QUORUM, nemesis: "clock" }, []],
+  ["a planted bug", { mode: "abd", set: ["bug=abd-no-write-back"] }, []],
+  ["no fsync", { mode: "raft", set: ["fsync=off"] }, []],
+])("guarantees of %s", async (_, flags, expected) => {
+  const { settings } = await plan(flags);
+  const { meanings: __, ...guarantees } = settings[0]!.guarantees;
+  expect(Object.keys(guarantees).sort()).toEqual(expected);
+});
+
+test("what a setting survives is ? until groups were tried, and needs no cluster to have ended", async () => {
+  const planned = await plan({ writeQuorum: "1" });
+  const trials = play(planned, [{ survives: 3 }]).filter((record) => record.kind === "trial");
+  expect(report(planned, trials).settings[0]!.survives).toMatchObject({ count: 3 });
+
+  const withoutGroups = play(planned, [{ survives: 3 }]).filter(
+    (record) => record.kind === "cluster" || record.share !== `0: ${SHARES.moreDown}`,
+  );
+  expect(report(planned, withoutGroups).settings[0]!.survives).toBeNull();
+});
+
+test("a share of few reads is given as their numbers, and figures stay if their run fails later", async () => {
+  const { table } = await sweep({ writeQuorum: "1..3" }, [
+    { stale: 1, reads: 43 },
+    { stale: 1, reads: 5 },
+    { fault: "crashes after the load", ms: 7 },
+  ]);
+  expect(table).toMatch(/^W=1 +no +1 of 43 .*\nW=2 +no +1 of 5 .*\nW=3 +\? +0 %\? .* 7.0 ms /m);
+  expect(table).not.toContain("too few requests");
+});
+
+test("a cell shows what has held so far, and a note names exactly the cells that are open", async () => {
+  const planned = await plan({ ...QUORUM, writeQuorum: "2", expect: "linearizable" });
+  const records = play(planned, [{ violates: ["linearizable"] }], { forMs: 100 * WALK_MS });
+  const refuted = records.findIndex((one) => one.kind === "cluster" && one.status === "invalid");
+  const early = report(planned, records.slice(0, refuted + 1), true);
+
+  const table = formatSweepTable(early, 100).join("\n");
+  expect(table).toMatch(/^this setting +no +0\s%\? +none\? +yes\? /m);
+  expect(listNotes(early)).toEqual([
+    "? stale reads, lost writes, converges: The sweep ended before it was tested (this setting)",
+  ]);
+  expect(early.settings[0]!.properties.map(({ status }) => status)).not.toContain("valid");
+});
+
+test("after the time of the search, a refuted setting only shows what it survives", async () => {
+  const planned = await plan({ ...QUORUM, writeQuorum: "1,2" });
+  const records = play(planned, [STALE, {}], { forMs: 0 });
+  const ofRefuted = records.flatMap((one) =>
+    one.kind === "trial" && one.setting === 0 ? one.share : [],
+  );
+  expect(ofRefuted).toEqual(
+    [SHARES.figures, SHARES.oneDown, SHARES.moreDown].map((name) => `0: ${name}`),
+  );
+  expect(report(planned, records).recommendation).toMatchObject({ status: "valid", setting: 1 });
+});
