@@ -8,7 +8,8 @@
 import { Command } from "commander";
 import { uniqBy } from "es-toolkit";
 import { SUITE_FILES } from "../config/read-file.js";
-import { listTrials, selectSuite, WALKING_TIME } from "../gate/select-tests.js";
+import { listTrials, selectSuite } from "../gate/select-tests.js";
+import { WALKING_TIME } from "../search/flags.js";
 import { UsageError } from "./exit.js";
 import { allowOnly } from "./given-options.js";
 import type { CiFlags } from "./run-ci.js";

@@ -4,7 +4,7 @@ import { relative, resolve } from "node:path";
 import { formatCount } from "../../checker/base/text.js";
 import { abbreviateList } from "../diagnosis/outline.js";
 import type { RerunProgress } from "../rerun/reruns.js";
-import type { SearchProgress } from "../search/search.js";
+import type { SearchProgress } from "../search/policy.js";
 
 /** So much is left of a line of progress after its time and its counts. */
 const MISSING_COLUMNS = 34;

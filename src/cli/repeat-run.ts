@@ -17,6 +17,7 @@ import { describeSubject, formatSubject } from "../diagnosis/describe.js";
 import { escapeInvisible } from "../diagnosis/format.js";
 import { joinScorecards } from "../diagnosis/scorecard.js";
 import { RUN_FILES } from "../directory/files.js";
+import type { SuiteLine } from "../gate/suite-file.js";
 import { decideOutcome, describeFailure } from "../gate/test-result.js";
 import { requireResourcesOfAll } from "../harness/requirements.js";
 import { formatLikeCommand } from "../harness/run-test.js";
@@ -24,7 +25,7 @@ import { saveRegressionTest } from "../rerun/regression-test.js";
 import { type Repetition, repeatViolation } from "../rerun/repeat-violation.js";
 import { countConfirmations, type Tally } from "../rerun/reruns.js";
 import { findSeedOfPart, readWantedPart, WHOLE } from "../search/parts.js";
-import { openSuiteResults } from "../search/results-file.js";
+import { openResultsFile } from "../search/results-file.js";
 import { formatStory } from "./ci-text.js";
 import { exitCodeOf, UsageError } from "./exit.js";
 import { openReport } from "./open-report.js";
@@ -69,7 +70,7 @@ export async function repeatRun(resolved: ResolvedTest, flags: RepeatFlags): Pro
 
   const { seed, expectedChecks: expect } = resolved.test;
   const test = { name: `reruns of ${dir}`, index: 0, expect, expected: "valid" } as const;
-  const results = openSuiteResults(flags.out, "reruns", {
+  const results = openResultsFile<SuiteLine>(flags.out, "reruns", {
     file: dir,
     seed,
     options: [],
@@ -89,7 +90,7 @@ export async function repeatRun(resolved: ResolvedTest, flags: RepeatFlags): Pro
     },
     out: results.dir,
     jobs: null,
-    earlier: earlier?.reruns,
+    earlier: earlier?.lines.filter((line) => line.kind === "rerun"),
     onRecord(record) {
       hasEnded = true;
       append({ kind: "rerun", ...record });
@@ -109,7 +110,7 @@ export async function repeatRun(resolved: ResolvedTest, flags: RepeatFlags): Pro
     const { attempts, ...failure } = describeFailure(because, test.name, command, null);
     const attempt = { ...attempts[0]!, outcome, dir: shownDir };
     append({ kind: "result", result: { ...failure, outcome, attempts: [attempt] } });
-    append({ kind: "end" });
+    results.finish();
   }
 
   const regression =

@@ -106,7 +106,9 @@ export function readAxes(
  * Loads the databases that the settings name, which executes the code of their files.
  * @throws UsageError if one cannot be loaded
  */
-export async function loadDatabases(settings: readonly Setting[]) {
+export async function loadDatabases(
+  settings: readonly Setting[],
+): Promise<ReadonlyMap<string, TestSource>> {
   const databases = new Map<string, TestSource>();
   for (const name of new Set(settings.map(({ db = REFERENCE }) => db))) {
     databases.set(name, await requireDatabase(name));

@@ -394,16 +394,20 @@ export interface TrialReport {
   readonly isLast: boolean;
 }
 
-/**
- * Gives a cluster of a search its next trial, with the failover that any cluster has measured. It
- * gets the report of the trial before, and resolves with null if the cluster is to end.
- */
-export type PickTrial = (ended: TrialReport | null) => Promise<{
+/** The next trial of a cluster of a search. */
+export interface PickedTrial {
   readonly trial: Trial;
+  /** The failover that any cluster has measured. */
   readonly failover?: Failover;
   /** For so long the search goes on whatever this cluster does. */
   readonly leftMs?: number;
-} | null>;
+}
+
+/**
+ * Gives a cluster of a search its next trial. It gets the report of the trial before, and resolves
+ * with null if the cluster is to end.
+ */
+export type PickTrial = (ended: TrialReport | null) => Promise<PickedTrial | null>;
 
 /** What the cluster must be set up for before it starts. */
 export interface FaultNeeds {

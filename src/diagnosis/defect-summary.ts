@@ -35,8 +35,19 @@ interface DefectOfRun extends DefectSummary {
   readonly run: { readonly dir: string | null; readonly command: string };
 }
 
+export interface DescribedDefects {
+  readonly violations: readonly SuiteViolation[];
+  /** The stories of all defects, as lines. */
+  readonly details: readonly string[];
+  /** The story of the first. */
+  readonly story: readonly string[];
+}
+
 /** Describes the defects of a test, the first of which `command` repeats. */
-export function describeDefects(defects: readonly DefectOfRun[], command: string) {
+export function describeDefects(
+  defects: readonly DefectOfRun[],
+  command: string,
+): DescribedDefects {
   const violations: readonly SuiteViolation[] = defects.map(({ violation, run }) => ({
     ...violation,
     dir: run.dir,

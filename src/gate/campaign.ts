@@ -22,9 +22,10 @@ import { requireValue, UsageError } from "../core/usage-error.js";
 import { formatLikeCommand } from "../harness/run-test.js";
 import type { Given } from "../option.js";
 import { REFERENCE } from "../reference/reference.js";
+import { readSearchFlags } from "../search/flags.js";
 import { findSeedOfPart, readPart, WHOLE } from "../search/parts.js";
 import { drawTest } from "./draw-test.js";
-import { readSearchFlags, type SelectedSuite } from "./select-tests.js";
+import type { SelectedSuite } from "./select-tests.js";
 import type { DrawnTests } from "./shares.js";
 
 export const CAMPAIGN_TIME = "10m";

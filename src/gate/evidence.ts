@@ -8,7 +8,7 @@ import type { NextStep } from "../diagnosis/advice.js";
 import type { Share } from "../plan/shares.js";
 import {
   type ClusterRecord,
-  type Job,
+  type JobLabel,
   listClusterRecords,
   listJobs,
   listTrialRecords,
@@ -20,8 +20,8 @@ import {
 export interface SearchShare extends Pick<Share, "name" | "share" | "effects"> {
   /** The name of the test that its trials need. A cluster has only one. */
   readonly subject: string;
-  /** In a sweep, the index of its setting. What one setting shows says nothing about another. */
-  readonly setting?: number;
+  /** As in `Job`. In a sweep, it is the index of its setting. */
+  readonly group?: number;
   /** Set if its jobs are whole tests: how many of them there are. */
   readonly count?: number;
 }
@@ -38,7 +38,7 @@ export type Lack = { readonly share: string; readonly tries: number } & (
   | {
       /** The cluster has ended without a verdict after this job, which has not passed since. */
       readonly kind: "verdict";
-      readonly job: Job;
+      readonly job: JobLabel;
       readonly cluster: ClusterRecord;
     }
 );
@@ -62,19 +62,20 @@ export function listLacks(
     const job = cluster.whole ?? trials.findLast((one) => one.cluster === cluster.cluster);
     if (job === undefined) return [];
 
-    const isRepetition = ({ share, number, isRepeated }: Job): boolean =>
+    const isRepetition = ({ share, number, isRepeated }: JobLabel): boolean =>
       isRepeated === true && share === job.share && number === job.number;
     if (counted.some((one) => isRepetition(one) && one.isWhole)) return [];
     const tries = listJobs(records).filter(isRepetition).length;
     return { kind: "verdict", share: job.share, tries, job, cluster };
   });
 
-  const ofShares = shares.flatMap(({ name: share, subject, effects }): readonly Lack[] => {
+  const ofShares = shares.flatMap(({ name: share, subject, effects, count }): readonly Lack[] => {
     const own = trials.filter((trial) => trial.share === share);
-    const aimed = own.filter((one) => one.isAimed && one.isWhole && !uncounted.has(one.cluster));
+    // A whole test aims at no situation, so each of its trials is all that its share asks for.
+    const tried = own.filter(({ isAimed }) => isAimed || count !== undefined);
+    const aimed = tried.filter((one) => one.isWhole && !uncounted.has(one.cluster));
     const isReached = aimed.some(({ aim }) => !aim || aim.count > 0 || aim.isRuledOut);
     // The trials of a whole test have one number, and are one try.
-    const tried = own.filter(({ isAimed }) => isAimed);
     const tries = new Set(tried.map(({ cluster, number }) => `${cluster} ${number}`)).size;
     const situation = { kind: "situation", share, tries, aim: aimed.at(-1)?.aim } as const;
 

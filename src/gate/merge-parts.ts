@@ -7,24 +7,29 @@ import { UsageError } from "../core/usage-error.js";
 import { readVersionOfKvtest } from "../core/version.js";
 import { abbreviateList } from "../diagnosis/outline.js";
 import { findChangeSince } from "../search/program-state.js";
-import { keepSettled, listClusterRecords } from "../search/records.js";
 import {
-  findDifference,
-  findResultFolders,
-  readSuiteFile,
-  type SuiteFile,
-  type SuiteHeader,
-} from "../search/results-file.js";
-import { joinClusters, joinReasons } from "../search/summary.js";
+  joinSearches,
+  keepSettled,
+  listClusterRecords,
+  type SearchRecord,
+} from "../search/records.js";
+import { findDifference, findResultFolders, type ResultsHeader } from "../search/results-file.js";
+import { canConclude, concludeSearch } from "./conclusion.js";
+import { type RecordedSearch, readSuiteFile, type SuiteFile } from "./suite-file.js";
 import { decideOutcome, describeFailure, type TestResult } from "./test-result.js";
 
+export interface MergedParts {
+  readonly header: ResultsHeader;
+  /** Those of the tests, and then an unknown one for each reason why the parts are not the whole search. */
+  readonly results: readonly TestResult[];
+}
+
 /**
- * Returns the results of the tests, followed by an unknown one for each reason why the parts are not
- * the whole search. A violation counts even if its part has not finished. `name` is that of the command.
+ * Judges the parts below these paths together. A violation counts even if its part has not finished. `name` is that of the command.
  *
  * @throws UsageError if a path does not exist, or there are no results
  */
-export function mergeParts(paths: readonly string[], name: string) {
+export function mergeParts(paths: readonly string[], name: string): MergedParts {
   const command = [`npx kvtest ${name} --merge`, ...paths.map(quoteArgument)].join(" ");
   const absent = paths.filter((path) => !existsSync(path));
   const dirs = absent.length > 0 ? [] : paths.flatMap(findResultFolders);
@@ -76,37 +81,43 @@ function listGaps(files: readonly SuiteFile[]): readonly string[] {
   ].filter((gap) => typeof gap === "string");
 }
 
-/** Each part runs each search, so their clusters are reported together. Other tests run in one part only. */
-function mergeTest(test: SuiteHeader["tests"][number], files: readonly SuiteFile[]): TestResult[] {
+/** Each part runs each search, so their records are judged together. Other tests run in one part only. */
+function mergeTest(
+  test: ResultsHeader["tests"][number],
+  files: readonly SuiteFile[],
+): TestResult[] {
   const results = files.flatMap((file) => file.results.filter(({ name }) => name === test.name));
-  const clusters = files.flatMap(({ records }) =>
-    listClusterRecords(keepSettled(records.filter((record) => record.test === test.name))),
-  );
-  if (clusters.length === 0) return results;
-
-  const status = clusters.some((one) => one.status === "invalid") ? "invalid" : "valid";
-  const undecided = results.filter(({ attempts }) => attempts.at(-1)!.verdict === "unknown");
-  const deciding = clusters.filter((one) => one.status === status);
-  if (status === "valid" && undecided.length > 0) return undecided;
-  if (deciding.length === 0 || (status === "valid" && results.length === 0)) return results;
+  const searches = files.flatMap((file) => file.searches.filter((one) => one.test === test.name));
+  const records = joinSearches(searches.map(selectEvidence));
+  const clusters = listClusterRecords(records);
+  const hasViolation = clusters.some(({ status }) => status === "invalid");
+  if (clusters.length === 0 || (results.length === 0 && !hasViolation)) return results;
 
   const lastAttempts = results.map(({ attempts }) => attempts.at(-1)!);
-  const joined = joinClusters(clusters, deciding);
-  const decided = decideOutcome(test, { status, because: joinReasons(deciding) });
-  const untested = status === "valid" ? lastAttempts.flatMap((one) => one.outline!.untested) : [];
   const { seed = files[0]!.header.seed, tookMs = 0 } =
     maxBy(lastAttempts, (one) => one.tookMs) ?? {};
+  const { scope } = searches[0]!;
+  if (!canConclude(scope, records)) return results;
+
+  const { status, because, ...joined } = concludeSearch(scope, records);
+  const decided = decideOutcome(test, { status, because });
   const shown = lastAttempts.find((one) => one.dir === joined.dir);
   const attempt = {
     ...joined,
     ...decided,
-    outline: { ...joined.outline, untested },
     story: shown?.story ?? joined.story,
     shrunkDir: shown?.shrunkDir,
-    command: status === "valid" ? lastAttempts[0]!.command : joined.command,
+    command: status === "invalid" ? joined.command : lastAttempts[0]!.command,
     seed,
     tookMs,
   };
   const { name, index, expect, expected } = test;
   return [{ name, index, expect, expected, ...decided, flaky: false, attempts: [attempt] }];
+}
+
+/** Of an attempt that the suite has made again, only the violations still count. */
+function selectEvidence({ records, wasRetried }: RecordedSearch): readonly SearchRecord[] {
+  const settled = keepSettled(records);
+  const failed = listClusterRecords(settled).filter(({ status }) => status === "invalid");
+  return wasRetried ? failed : settled;
 }

@@ -2,8 +2,9 @@
 
 import { minBy, sumBy } from "es-toolkit";
 import { SLOW_DISK } from "../core/trial.js";
+import { countRoom } from "../search/policy.js";
 import {
-  type Job,
+  type JobLabel,
   listClusterRecords,
   listJobs,
   listTrialRecords,
@@ -11,11 +12,16 @@ import {
 } from "../search/records.js";
 import { excuse, type Lack, listLacks, type SearchShare } from "./evidence.js";
 
-export interface SearchState {
+/** How the shares of a search stand when a cluster asks for a job. */
+export interface ShareState {
   readonly shares: readonly SearchShare[];
   readonly records: readonly SearchRecord[];
   /** The jobs of the other clusters, for how long they have had them, and whether they only wait. */
-  readonly running: readonly { readonly job: Job; readonly tookMs: number; isParked?: boolean }[];
+  readonly running: readonly {
+    readonly job: JobLabel;
+    readonly tookMs: number;
+    isParked?: boolean;
+  }[];
   /** The number of other clusters, with those that start or end. */
   readonly others: number;
   /** For how much longer a trial could run that began now. It is 0 once the time is over. */
@@ -46,7 +52,7 @@ const TRIES = 3;
  * goes to the share that is furthest behind. If the job has another subject than the cluster, that
  * cluster ends, and a new one asks again.
  */
-export function chooseJob(state: SearchState): Job | null {
+export function chooseJob(state: ShareState): JobLabel | null {
   const { shares, records, running, leftMs, subject, isFirst = false, goesOn = false } = state;
   if (subject === null && state.others >= countRoom(records)) return null;
 
@@ -117,25 +123,5 @@ export function chooseJob(state: SearchState): Job | null {
 }
 
 /** Whether a pass waits for this job. It then runs to its end, also after the time is over. */
-export const isNeeded = ({ isAimed, effect, isRepeated }: Job): boolean =>
+export const isNeeded = ({ isAimed, effect, isRepeated }: JobLabel): boolean =>
   isAimed === true || effect !== undefined || isRepeated === true;
-
-/**
- * How many clusters may run at once. One that ends before its first trial may have been disturbed by
- * its neighbours, or the store may be unable to run twice, so half as many go on. None does if it was
- * alone, or if the definition is wrong, which a single trial anywhere disproves.
- */
-function countRoom(records: readonly SearchRecord[]): number {
-  const trials = listTrialRecords(records);
-  const limits = listClusterRecords(records)
-    .filter(
-      ({ status, cluster }) =>
-        status === "unknown" && !trials.some((one) => one.cluster === cluster),
-    )
-    // Once other clusters have worked, a drawn test has failed for its own settings.
-    .filter(({ whole }) => whole === undefined || trials.length === 0)
-    .map(({ isMistake, neighbours }) =>
-      isMistake && trials.length === 0 ? 0 : Math.ceil(neighbours / 2),
-    );
-  return Math.min(...limits);
-}

@@ -16,10 +16,11 @@ import {
   renderSection,
 } from "../report/runs-page.js";
 import { renderSituations } from "../report/sections.js";
-import type { SuiteHeader } from "../search/results-file.js";
+import type { ResultsHeader } from "../search/results-file.js";
 import { judgeSuite, listLogged, type TestOutcome, type TestResult } from "./test-result.js";
 
-export interface FinishedSuite extends Pick<SuiteHeader, "file" | "startedAt" | "seed" | "tests"> {
+export interface FinishedSuite
+  extends Pick<ResultsHeader, "file" | "startedAt" | "seed" | "tests"> {
   readonly results: readonly TestResult[];
   readonly interrupted: boolean;
 }

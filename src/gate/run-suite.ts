@@ -2,15 +2,17 @@
 
 import { join, resolve } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { formatSuiteCommand, type SuiteTest } from "../config/suite.js";
+import type { Validity } from "../../checker/verdict.js";
+import { formatSuiteCommand, type Suite, type SuiteTest } from "../config/suite.js";
 import { completeObserver } from "../core/observer.js";
 import { requireResourcesOfAll } from "../harness/requirements.js";
 import { PAGE_FILES } from "../report/page-summary.js";
-import { openSuiteResults } from "../search/results-file.js";
+import { openResultsFile } from "../search/results-file.js";
 import { withRunner } from "../search/workers.js";
-import { writeSuitePage } from "./page.js";
+import { type FinishedSuite, writeSuitePage } from "./page.js";
 import { runTest, type TestControls } from "./run-test.js";
 import { listTrials, type SelectedSuite } from "./select-tests.js";
+import { interpretLines, type SuiteLine } from "./suite-file.js";
 import { describeFailure, judgeSuite, type TestResult } from "./test-result.js";
 
 /** What a suite has come to, were it to end now. */
@@ -28,7 +30,22 @@ export interface SuiteDisplay
   readonly onChange?: (state: SuiteState) => void;
 }
 
-export type EndedSuite = Awaited<ReturnType<typeof runSelectedSuite>>;
+export interface EndedSuite {
+  readonly status: Validity;
+  readonly suite: Suite;
+  readonly seed: number;
+  /** What the page of the suite shows. */
+  readonly finished: FinishedSuite;
+  readonly results: readonly TestResult[];
+  readonly interrupted: boolean;
+  /** The path of the page, or null if that could not be written. */
+  readonly page: string | null;
+  /** How many tests of this part have no result. */
+  readonly skipped: number;
+  /** The names of the selected tests that have not ended. */
+  readonly unfinished: readonly string[];
+  readonly state: SuiteState;
+}
 
 const INTERRUPTED = "kvtest was interrupted before this test ended";
 
@@ -39,7 +56,7 @@ const INTERRUPTED = "kvtest was interrupted before this test ended";
 export async function runSelectedSuite(
   selected: SelectedSuite,
   controls: TestControls & SuiteDisplay,
-) {
+): Promise<EndedSuite> {
   const { suite, seed, campaign } = selected;
   const { out, signal } = controls;
   const { file } = suite;
@@ -63,11 +80,16 @@ export async function runSelectedSuite(
 
   const observer = completeObserver(controls.observer);
   await requireResourcesOfAll([...new Set(open.map(({ test }) => test.resolved))], observer.note);
-  const { dir, header, earlier, append } = openSuiteResults(out, campaign ? "campaign" : "suite", {
-    ...selected,
-    file,
-    tests: selected.named.map(({ index, test }) => ({ ...test, index })),
-  });
+  const { dir, header, append, finish, ...opened } = openResultsFile<SuiteLine>(
+    out,
+    campaign ? "campaign" : "suite",
+    {
+      ...selected,
+      file,
+      tests: selected.named.map(({ index, test }) => ({ ...test, index })),
+    },
+  );
+  const earlier = opened.earlier && interpretLines(opened.earlier);
   if (earlier !== null) observer.note(`continuing the results in ${dir}`);
 
   await withRunner({ label: resolve(file), signal, output: "inherit" }, async (runner) => {
@@ -105,7 +127,7 @@ export async function runSelectedSuite(
   });
 
   const interrupted = signal.aborted;
-  if (!interrupted) append({ kind: "end" });
+  if (!interrupted) finish();
   const tests = header.tests.filter(({ index }) =>
     selected.runs.some((run) => run.index === index),
   );

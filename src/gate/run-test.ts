@@ -10,7 +10,7 @@ import { needsLoad } from "../core/expectation.js";
 import { completeObserver, type RunObserver, SILENT_OBSERVER } from "../core/observer.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import { hideInCommand } from "../core/secrets.js";
-import { type TrialReport, UNCOUNTED_MESSAGES } from "../core/trial.js";
+import { type TrialReport } from "../core/trial.js";
 import { requireValue, UsageError } from "../core/usage-error.js";
 import { updateLatestLink } from "../directory/create-run.js";
 import { CLUSTERS_DIR } from "../directory/files.js";
@@ -20,19 +20,21 @@ import { addSlowWalks, listTurns } from "../plan/walk.js";
 import { NO_TAKEOVER, repeatViolation } from "../rerun/repeat-violation.js";
 import type { RerunsInput } from "../rerun/reruns.js";
 import type { FinishedRun } from "../run/result.js";
+import type { SearchProgress } from "../search/policy.js";
 import {
   type ClusterRecord,
   listClusterRecords,
   listTrialRecords,
   type SearchRecord,
 } from "../search/records.js";
-import type { SuiteFile } from "../search/results-file.js";
 import { runSearch, type SearchOptions } from "../search/search.js";
-import { joinClusters, joinReasons, summarizeRun } from "../search/summary.js";
+import { joinClusters, summarizeRun } from "../search/summary.js";
 import { limitJobs, type Runner } from "../search/workers.js";
-import { judgeSearch, type SearchVerdict } from "./evidence.js";
+import { type Conclusion, concludeSearch, describeScope } from "./conclusion.js";
+import { createGatePolicy, describeProgress, type GatePlan } from "./policy.js";
 import type { SelectedSuite, SelectedTest } from "./select-tests.js";
 import { joinShares } from "./shares.js";
+import type { SuiteFile, SuiteLine } from "./suite-file.js";
 import {
   type Attempt,
   countsIfInterrupted,
@@ -46,7 +48,7 @@ export interface TestControls extends Pick<SearchOptions, "out" | "failFast" | "
   readonly signal: AbortSignal;
   /** An attempt begins. They count from 1. */
   readonly onAttempt?: (selected: SelectedTest, attempt: number) => void;
-  readonly onProgress?: SearchOptions["onProgress"];
+  readonly onProgress?: (progress: SearchProgress) => void;
   /** A search has failed, and uses the rest of its time to shrink its story. */
   readonly onShrinking?: RerunsInput["onProgress"];
 }
@@ -59,7 +61,7 @@ interface TestContext extends TestControls {
   /** What an earlier process has recorded, if it has begun this test. */
   readonly earlier: SuiteFile | null;
   /** Adds a line to the file of results. */
-  readonly append: (line: object) => void;
+  readonly append: (line: SuiteLine) => void;
   /** The command line that repeats the test. */
   readonly formatCommand: (test: SuiteTest, seed: number) => string;
 }
@@ -68,7 +70,10 @@ const isSearch = ({ test, drawn }: SelectedTest): boolean =>
   test.resolved.test.nemesis.search ?? drawn !== undefined;
 
 /** Returns null if the test was interrupted before it had proven a violation. */
-export async function runTest(selected: SelectedTest, context: TestContext) {
+export async function runTest(
+  selected: SelectedTest,
+  context: TestContext,
+): Promise<TestResult | null> {
   const { index, test } = selected;
   const { signal } = context;
   const attempts: Attempt[] = [];
@@ -77,7 +82,7 @@ export async function runTest(selected: SelectedTest, context: TestContext) {
     // A retry uses another seed unless the suite sets one, since the same operations would likely be
     // inconclusive again.
     const seed = (selected.seed + (test.isSeeded ? 0 : attempts.length)) % 2 ** 32;
-    attempts.push(await runAttempt({ ...selected, seed }, context));
+    attempts.push(await runAttempt({ ...selected, seed, attempt: attempts.length + 1 }, context));
   } while (shouldRetry(test, attempts) && !signal.aborted);
 
   const last = attempts.pop()!;
@@ -102,7 +107,7 @@ export async function runTest(selected: SelectedTest, context: TestContext) {
  * rerun has failed in time. Whatever happens here, the test stays failed.
  */
 async function shrinkStory(
-  { name, resolved }: SuiteTest,
+  { resolved }: SuiteTest,
   { dir, tookMs }: Attempt,
   context: TestContext,
 ) {
@@ -126,7 +131,7 @@ async function shrinkStory(
       jobs,
       signal: AbortSignal.any([context.signal, overdue.signal]),
       onProgress: context.onShrinking,
-      onRecord: (record) => context.append({ kind: "rerun", test: name, ...record }),
+      onRecord: (record) => context.append({ kind: "rerun", ...record }),
       warning,
     });
     return story ? { story, shrunkDir: shown!.summary!.dir! } : null;
@@ -138,7 +143,10 @@ async function shrinkStory(
   }
 }
 
-async function runAttempt(selected: SelectedTest, context: TestContext): Promise<Attempt> {
+/** A test with the seed of one of its attempts. They count from 1. */
+type AttemptPlan = SelectedTest & { readonly attempt: number };
+
+async function runAttempt(selected: AttemptPlan, context: TestContext): Promise<Attempt> {
   const { test, seed } = selected;
   const { out, signal, failFast, observer } = context;
   const began = performance.now();
@@ -147,8 +155,8 @@ async function runAttempt(selected: SelectedTest, context: TestContext): Promise
 
   try {
     const resolved = withSeed(test.resolved, seed);
-    const { campaign, suite: whole } = context.selected;
-    const suite = campaign ? undefined : { file: whole.file, test: test.name };
+    const { campaign } = context.selected;
+    const suite = campaign ? undefined : { file: context.selected.suite.file, test: test.name };
     const common = {
       out: join(context.dir, CLUSTERS_DIR),
       command,
@@ -190,7 +198,11 @@ type RunCluster = (test: ResolvedTest, controls?: RunControls) => Promise<Finish
  * Runs a search, and tells its clusters as one run.
  * @throws Error if it is undecided because a cluster has failed; UsageError if a mistake is the reason
  */
-async function search({ test, seed, drawn }: SelectedTest, run: RunCluster, context: TestContext) {
+async function search(
+  { test, seed, drawn, attempt }: AttemptPlan,
+  run: RunCluster,
+  context: TestContext,
+): Promise<Conclusion> {
   const { earlier, selected } = context;
   const { resolved, expected } = test;
   const { subjects, untested } = resolved.test.nemesis.search
@@ -202,62 +214,53 @@ async function search({ test, seed, drawn }: SelectedTest, run: RunCluster, cont
   const out = join(context.dir, CLUSTERS_DIR);
   mkdirSync(out, { recursive: true });
 
-  const onRecord = (record: SearchRecord): void =>
+  const scope = describeScope(resolved, shares, untested);
+  context.append({ kind: "search", test: test.name, seed, attempt, scope });
+
+  const onRecord = (record: SearchRecord): void => {
     context.append({ test: test.name, seed, ...record });
+    if (record.kind === "cluster" && record.wasInterrupted && record.wasParked) {
+      context.observer.warning?.(`a cluster was parked: ${record.because}`);
+    }
+  };
   const proofs = earlier ? await findLostProofs(out, earlier.records) : [];
   proofs.forEach(onRecord);
 
+  const plan: GatePlan = {
+    shares,
+    forMs: selected.forMs,
+    failFast: context.failFast || expected === "invalid",
+    isAttached: resolved.test.database.isAttached,
+    isCampaign: selected.campaign !== undefined,
+  };
   // Limits on latency would be missed beside other clusters.
   const hasLoadLimits = resolved.test.limits?.some(needsLoad) === true;
+  const policy = createGatePolicy(plan);
   const { records, mistake } = await runSearch({
-    ...context,
-    shares,
+    policy,
     out,
-    forMs: selected.forMs,
-    isCampaign: selected.campaign !== undefined,
+    signal: context.signal,
+    observer: context.observer,
     earlier: [...(earlier?.open.filter((record) => record.seed === seed) ?? []), ...proofs],
     jobs: await limitJobs(resolved, selected.jobs ?? (hasLoadLimits ? 1 : null)),
-    isAttached: resolved.test.database.isAttached === true,
-    failFast: context.failFast || expected === "invalid",
+    failFast: plan.failFast === true,
     runCluster: (subject, controls) => run(subject, controls),
     onRecord,
+    onTick: (state) => context.onProgress?.(describeProgress(plan, state)),
   });
 
-  const verdict = judgeSearch(shares, records);
+  const verdict = policy.judge(records);
   const isToBlame =
     verdict.deciding.some(({ isMistake }) => isMistake) || listTrialRecords(records).length === 0;
   if (mistake !== null && verdict.status === "unknown" && isToBlame) throw mistake;
-
-  const clusters = listClusterRecords(records).toSorted((a, b) => a.cluster - b.cluster);
-  const deciding = clusters.filter((one) =>
-    verdict.missing ? one.status !== "unknown" : verdict.deciding.includes(one),
-  );
-  const because = joinReasons(deciding);
-  if (!deciding.some(({ summary }) => summary)) {
-    throw new Error(because || (clusters.at(-1)?.because ?? verdict.missing?.because));
-  }
-
-  const joined = joinClusters(clusters, deciding);
-  const missing = verdict.status === "valid" ? findUntestedPromise(resolved) : verdict.missing;
-  if (missing !== undefined) {
-    const { nextStep, because: reason } = missing;
-    const outline = { ...joined.outline, title: "neither passed nor failed", reason, nextStep };
-    const unknown = { status: "unknown", verdict: "unknown", because: reason } as const;
-    return { ...joined, ...unknown, outline: { ...outline, untested: [] } };
-  }
-
-  // Walks would cut between two messages, if the network could count them.
-  const isUncounted =
-    resolved.test.nodes.length > 1 && !resolved.database.support.faults.countsMessages;
-  const remarks = [...untested, ...verdict.untested, ...(isUncounted ? [UNCOUNTED_MESSAGES] : [])];
-  const more =
-    verdict.status === "valid" ? remarks.map((one) => ({ ...one, what: [one.what] })) : [];
-  const outline = { ...joined.outline, untested: [...joined.outline.untested, ...more] };
-  return { ...joined, status: verdict.status, because, outline };
+  return concludeSearch(scope, records);
 }
 
 /** A killed process may have recorded a violation in a history, and not yet in its results. */
-async function findLostProofs(out: string, records: readonly SearchRecord[]) {
+async function findLostProofs(
+  out: string,
+  records: readonly SearchRecord[],
+): Promise<readonly ClusterRecord[]> {
   const { judgeFailedRun } = await import("../check/judge-run.js");
   const clusters = listClusterRecords(records);
   const known = clusters.map(({ summary }) => basename(summary?.dir ?? ""));
@@ -288,7 +291,11 @@ async function findLostProofs(out: string, records: readonly SearchRecord[]) {
  * Runs a test on one cluster. A written walk is a regression test, so a slow copy follows it.
  * @throws Error if that passes without a takeover
  */
-async function runAlone(resolved: ResolvedTest, run: RunCluster, context: TestContext) {
+async function runAlone(
+  resolved: ResolvedTest,
+  run: RunCluster,
+  context: TestContext,
+): Promise<Conclusion> {
   const turns = resolved.written && listTurns(resolved.written, resolved);
   const written = turns && addSlowWalks(turns, resolved);
   const reports: TrialReport[] = [];
@@ -309,18 +316,4 @@ async function runAlone(resolved: ResolvedTest, run: RunCluster, context: TestCo
 
   const only = [{ status, because, summary: summarizeRun(ended) }];
   return { ...joinClusters(only, only), status, because };
-}
-
-/** A whole search must have each fault that the user's definition says the database survives. */
-export function findUntestedPromise({ test, database }: ResolvedTest): SearchVerdict["missing"] {
-  const { omitted = [], trials = [] } = test.nemesis;
-  const untested = omitted.find(({ what }) =>
-    database.tolerance.survives?.some((one) => one === what),
-  );
-  if (untested === undefined || test.database.isBuiltIn || !trials.includes("all")) {
-    return undefined;
-  }
-
-  const because = `The definition lists ${untested.what} under \`survives\`, but that was not tested: ${untested.why}.`;
-  return { because, nextStep: "a-fault-had-no-effect" };
 }

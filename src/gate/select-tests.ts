@@ -5,7 +5,7 @@ import { createPlan } from "../config/choose-plan.js";
 import { listSubjects, narrowSearch, narrowTest } from "../config/further-tests.js";
 import { loadSuite, type Suite, type SuiteTest } from "../config/suite.js";
 import { UsageError } from "../core/usage-error.js";
-import { duration, type Given, integer, parseValue } from "../option.js";
+import { readSearchFlags, WALKING_TIME } from "../search/flags.js";
 import { findSeedOfPart, type Part, readWantedPart, WHOLE } from "../search/parts.js";
 import { findUnfinished } from "../search/results-file.js";
 import { type DrawnTests, joinShares } from "./shares.js";
@@ -20,9 +20,6 @@ export interface SelectionOptions {
   readonly seed?: string | number;
   readonly out?: string;
 }
-
-/** How long each search draws trials by default. */
-export const WALKING_TIME = "1m";
 
 export interface SelectedTest {
   /** The index of the test in the suite. */
@@ -183,15 +180,3 @@ function withFlags(
  * retry has the seed of the next repetition.
  */
 const SEEDS_PER_REPETITION = 101;
-
-/** Reads the options that suites, campaigns and sweeps have in common, and adds their `problems`. */
-export function readSearchFlags(flags: Given, problems: string[]) {
-  const readInteger = (name: string, min: number, max: number) =>
-    parseValue(`--${name}`, flags[name], integer({ min, max }), problems);
-  return {
-    seed: readInteger("seed", 0, 2 ** 32 - 1),
-    runs: readInteger("runs", 1, 1_000_000),
-    jobs: readInteger("jobs", 1, 256) ?? null,
-    forMs: parseValue("--for", flags["for"], duration({ min: 0, max: 30 * 86_400 }, "s"), problems),
-  };
-}

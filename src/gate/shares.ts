@@ -7,7 +7,7 @@ import { listShares, type Share } from "../plan/shares.js";
 import type { SearchShare } from "./evidence.js";
 
 /** A share whose jobs are single trials. Its clusters all have the same test. */
-interface TrialShare extends SearchShare {
+export interface TrialShare extends SearchShare {
   readonly resolved: ResolvedTest;
   readonly own: Share;
 }

@@ -38,7 +38,10 @@ export interface PoolOptions<Job> {
  * @param follow changes the number of places, unless `jobs` has set it
  * @throws the first error of `run`. It stops the other clusters, and is thrown when they have ended.
  */
-export async function runPool<Job>(options: PoolOptions<Job>, follow = followMachine) {
+export async function runPool<Job>(
+  options: PoolOptions<Job>,
+  follow = followMachine,
+): Promise<boolean> {
   const { jobs, out, onWarning, take, run } = options;
   const stopped = new AbortController();
   const signal = AbortSignal.any([stopped.signal, options.signal ?? stopped.signal]);

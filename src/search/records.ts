@@ -13,20 +13,20 @@ import type { TrialRequest } from "../plan/shares.js";
 
 export const RESULTS_FILE = "results.jsonl";
 
-/** A trial that a cluster is to run, or a whole test. */
-export interface Job extends TrialRequest {
+/** Names a job: a trial that a cluster is to run, or a whole test. */
+export interface JobLabel extends TrialRequest {
   /** The name of its share, which is unique in the search. */
   readonly share: string;
   /** Set if it ends with the time of the search, even though its share lacks something. */
   readonly endsInTime?: boolean;
 }
 
-export interface TrialRecord extends Job, Omit<TrialReport, "isLast"> {
+export interface TrialRecord extends JobLabel, Omit<TrialReport, "isLast"> {
   readonly kind: "trial";
   /** The number of its cluster. */
   readonly cluster: number;
-  /** As in `SearchShare`. */
-  readonly setting?: number;
+  /** As in `Job`. */
+  readonly group?: number;
   /** How long it took, with its read-back. */
   readonly tookMs: number;
 }
@@ -34,8 +34,8 @@ export interface TrialRecord extends Job, Omit<TrialReport, "isLast"> {
 export interface ClusterRecord {
   readonly kind: "cluster";
   readonly cluster: number;
-  /** As in `SearchShare`. */
-  readonly setting?: number;
+  /** As in `Job`. */
+  readonly group?: number;
   /** The verdict of its history. It is unknown if the cluster failed without one. */
   readonly status: Validity;
   readonly because: string;
@@ -43,12 +43,14 @@ export interface ClusterRecord {
   readonly isMistake?: boolean;
   /** Whether the command was interrupted before this cluster had a verdict. */
   readonly wasInterrupted?: boolean;
+  /** Whether it only waited for the database when it ended. */
+  readonly wasParked?: boolean;
   /** The most clusters that ran beside it. */
   readonly neighbours: number;
   /** For how long the search had run when it ended. */
   readonly endedMs?: number;
   /** The job of a cluster that ran a whole test, with that test's own trials. */
-  readonly whole?: Job;
+  readonly whole?: JobLabel;
   /** Absent if the cluster failed. */
   readonly summary?: RunSummary;
 }
@@ -94,7 +96,7 @@ export const listClusterRecords = (records: readonly SearchRecord[]): readonly C
   records.filter((record) => record.kind === "cluster");
 
 /** The jobs that have ended. A whole test may be listed once more for each of its trials. */
-export const listJobs = (records: readonly SearchRecord[]): readonly Job[] =>
+export const listJobs = (records: readonly SearchRecord[]): readonly JobLabel[] =>
   records.flatMap((record) => (record.kind === "trial" ? record : (record.whole ?? [])));
 
 /** Leaves out the clusters that an earlier process did not finish, with their trials. */
@@ -102,4 +104,23 @@ export function keepSettled(records: readonly SearchRecord[]): readonly SearchRe
   const settled = listClusterRecords(records).filter(({ wasInterrupted }) => !wasInterrupted);
   const numbers = new Set(settled.map(({ cluster }) => cluster));
   return records.filter(({ cluster }) => numbers.has(cluster));
+}
+
+/**
+ * Joins the records of several searches, such as the parts of one on several machines, so that they can
+ * be judged as one. Each search has numbered its clusters and jobs from 0, and so gets numbers of its own.
+ */
+export function joinSearches(
+  searches: readonly (readonly SearchRecord[])[],
+): readonly SearchRecord[] {
+  return searches.flatMap((records, index) => {
+    const renumber = (number: number): number => number * searches.length + index;
+    return records.map((record): SearchRecord => {
+      const cluster = renumber(record.cluster);
+      if (record.kind === "trial") return { ...record, cluster, number: renumber(record.number) };
+
+      const whole = record.whole && { ...record.whole, number: renumber(record.whole.number) };
+      return { ...record, cluster, whole };
+    });
+  });
 }

@@ -1,6 +1,6 @@
 /**
- * The `results.jsonl` of a suite, a campaign, a sweep or reruns: a header, the records of its searches, and the result
- * of each test. A part that was killed continues from its file, and the files of all parts are merged.
+ * The `results.jsonl` of a suite, a campaign or a sweep: a header, the lines that its command appends,
+ * and an end. A part that was killed continues from its file, and the files of all parts are merged.
  *
  * The file is only appended to, so a process that was killed loses one line at most. Each line has a
  * checksum that covers the one before, so a line that was changed or lost is noticed.
@@ -27,11 +27,9 @@ import type { ResolvedTest } from "../core/resolved-test.js";
 import { hideInOptions } from "../core/secrets.js";
 import { readVersionOfKvtest } from "../core/version.js";
 import { createDirectory, formatRunId } from "../directory/create-run.js";
-import type { TestResult } from "../gate/test-result.js";
-import type { RerunRecord } from "../rerun/reruns.js";
 import { PARTS_MAX, type Part, WHOLE } from "./parts.js";
 import { compareProgramStates, programStateSchema, readProgramState } from "./program-state.js";
-import { RESULTS_FILE, type SearchRecord } from "./records.js";
+import { RESULTS_FILE } from "./records.js";
 
 const headerSchema = z.object({
   kind: z.literal("header"),
@@ -61,25 +59,29 @@ const headerSchema = z.object({
     )
     .readonly(),
 });
-export type SuiteHeader = Readonly<z.output<typeof headerSchema>>;
+export type ResultsHeader = Readonly<z.output<typeof headerSchema>>;
 
-/** A record, with the name of its test and the seed of that test's attempt. */
-type TestRecord = SearchRecord & { readonly test: string; readonly seed: number };
+/** A line of the file. Each command declares the kinds of its own. */
+export interface ResultsLine {
+  readonly kind: string;
+}
 
-type Line =
-  | SuiteHeader
-  | TestRecord
-  | { readonly kind: "result"; readonly result: TestResult }
-  | (RerunRecord & { readonly kind: "rerun" })
-  | { readonly kind: "end" };
-
-export type SuiteFile = NonNullable<ReturnType<typeof readSuiteFile>>;
+export interface ResultsFile<Line extends ResultsLine> {
+  readonly header: ResultsHeader;
+  /** The folder in which it was found. */
+  readonly dir: string;
+  /** What the command has appended, as far as it is intact. */
+  readonly lines: readonly Line[];
+  readonly isFinished: boolean;
+  /** The number of the first line that is not as it was written, or follows a lost one. */
+  readonly damaged: number | null;
+}
 
 /**
  * Reads the results in a folder. Returns null if they have no header. The checksums show that kvtest
  * has written the other lines, so those are not validated field by field.
  */
-export function readSuiteFile(dir: string) {
+export function readResultsFile<Line extends ResultsLine>(dir: string): ResultsFile<Line> | null {
   const read = readResults(join(dir, RESULTS_FILE));
   const header = headerSchema.safeParse(read.lines[0]).data;
   if (header === undefined) return null;
@@ -89,20 +91,14 @@ export function readSuiteFile(dir: string) {
     typeof value === "string"
       ? value.replaceAll(header.dir, () => dir).replace(CONTROLS, "")
       : value;
-  const whole = read.lines.filter((line) => line !== undefined);
-  const lines = JSON.parse(JSON.stringify(whole), revise) as readonly Line[];
-  const isRecord = (line: Line): line is TestRecord => ["trial", "cluster"].includes(line.kind);
+  const intact = read.lines.filter((line) => line !== undefined);
+  const lines = JSON.parse(JSON.stringify(intact), revise) as readonly Line[];
 
   return {
     header,
     dir,
-    records: lines.filter(isRecord),
-    /** The records that follow the last result, and so belong to a test that has not ended. */
-    open: lines.slice(lines.findLastIndex(({ kind }) => kind === "result") + 1).filter(isRecord),
-    reruns: lines.filter((line) => line.kind === "rerun"),
-    results: lines.flatMap((line) => (line.kind === "result" ? line.result : [])),
+    lines: lines.filter(({ kind }) => kind !== "header" && kind !== "end"),
     isFinished: !read.isTorn && lines.at(-1)!.kind === "end",
-    /** The number of the first line that is not as it was written, or follows a lost one. */
     damaged: read.lines.indexOf(undefined) + 1 || null,
   };
 }
@@ -122,23 +118,37 @@ export function findResultFolders(path: string): readonly string[] {
 }
 
 /** What a command is about to run. */
-interface Planned extends Pick<SuiteHeader, "file" | "seed" | "options"> {
+interface Planned extends Pick<ResultsHeader, "file" | "seed" | "options"> {
   /** Null if the work is not divided. */
   readonly part: Part | null;
-  readonly tests: readonly (Omit<SuiteHeader["tests"][number], "database" | "faults"> & {
+  readonly tests: readonly (Omit<ResultsHeader["tests"][number], "database" | "faults"> & {
     readonly resolved: ResolvedTest;
   })[];
 }
 
+export interface OpenResults<Line extends ResultsLine> {
+  readonly dir: string;
+  readonly header: ResultsHeader;
+  /** What an earlier process has written, or null if these results are new. */
+  readonly earlier: ResultsFile<Line> | null;
+  readonly append: (line: Line) => void;
+  /** Marks the results as finished, so that no later process continues them. */
+  readonly finish: () => void;
+}
+
 /**
  * Continues the unfinished results of the same part in `out`, or else begins new ones in a folder
- * with this name. `earlier` is null in that case.
+ * with this name.
  */
-export function openSuiteResults(out: string, name: string, planned: Planned) {
+export function openResultsFile<Line extends ResultsLine>(
+  out: string,
+  name: string,
+  planned: Planned,
+): OpenResults<Line> {
   const { file, seed, options, part, tests } = planned;
   const startedAt = new Date();
   const databases = tests.map(({ resolved }) => resolved.database);
-  const wanted: SuiteHeader = {
+  const wanted: ResultsHeader = {
     kind: "header",
     version: readVersionOfKvtest(),
     startedAt: startedAt.toISOString(),
@@ -155,7 +165,7 @@ export function openSuiteResults(out: string, name: string, planned: Planned) {
     })),
   };
 
-  const found = part && findUnfinished(out, name, part);
+  const found = part && findUnfinished<Line>(out, name, part);
   const isSame = found?.header.seed === seed && findDifference(found.header, wanted) === null;
   const earlier = isSame ? found : null;
   const id = `${formatRunId(startedAt)}-${nameFolder(name, part ?? WHOLE)}`;
@@ -164,7 +174,7 @@ export function openSuiteResults(out: string, name: string, planned: Planned) {
 
   const append = openResults(join(dir, RESULTS_FILE));
   if (earlier === null) append(header);
-  return { dir, header, earlier, append };
+  return { dir, header, earlier, append, finish: () => append({ kind: "end" }) };
 }
 
 /** The end of the name of a part's folder. */
@@ -172,23 +182,27 @@ const nameFolder = (name: string, { index, count }: Part): string =>
   count === 1 ? name : `${name}-${index + 1}-of-${count}`;
 
 /** The latest results with this name and of this part in `out`, unless they are finished or damaged. */
-export function findUnfinished(out: string, name: string, part: Part): SuiteFile | null {
+export function findUnfinished<Line extends ResultsLine>(
+  out: string,
+  name: string,
+  part: Part,
+): ResultsFile<Line> | null {
   const latest = (existsSync(out) ? readdirSync(out, { withFileTypes: true }) : [])
     .filter((entry) => entry.isDirectory() && entry.name.includes(`-${nameFolder(name, part)}`))
     .map((entry) => join(out, entry.name))
     .filter((dir) => lstatSync(join(dir, RESULTS_FILE), { throwIfNoEntry: false })?.isFile())
     .sort()
     .at(-1);
-  const file = latest === undefined ? null : readSuiteFile(latest);
+  const file = latest === undefined ? null : readResultsFile<Line>(latest);
   const canGoOn = file?.header.program && !file.isFinished && file.damaged === null;
   return canGoOn && isDeepStrictEqual(file.header.part, part) ? file : null;
 }
 
 /** Says why two headers are not those of the same search, or returns null. Seeds may differ. */
-export function findDifference(a: SuiteHeader, b: SuiteHeader): string | null {
+export function findDifference(a: ResultsHeader, b: ResultsHeader): string | null {
   const differ = (what: string, one: unknown, other: unknown): string | null =>
     isDeepStrictEqual(one, other) ? null : `${what} ${String(one)}, not ${String(other)}`;
-  const listNames = ({ tests }: SuiteHeader) => tests.map(({ name }) => name);
+  const listNames = ({ tests }: ResultsHeader) => tests.map(({ name }) => name);
   return (
     differ("kvtest", a.version, b.version) ??
     differ("number of parts", a.part.count, b.part.count) ??

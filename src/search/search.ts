@@ -1,77 +1,50 @@
 /**
- * The search of a gate, a campaign or a sweep: a pool of clusters, each of which runs one trial after the other.
+ * A search: a pool of clusters, each of which runs one job after the other.
  *
- * This file only keeps the records and the time. `next-job.ts` decides what runs, and `evidence.ts`
- * what that proves.
+ * This file only keeps the records and the time. A policy decides what runs, and what that proves.
  */
 
 import { rmSync } from "node:fs";
 import { completeObserver, type RunObserver } from "../core/observer.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
-import type { PickTrial, TrialReport } from "../core/trial.js";
+import type { PickedTrial, PickTrial, TrialReport } from "../core/trial.js";
 import { UsageError } from "../core/usage-error.js";
-import { excuse, listLacks, nameLack } from "../gate/evidence.js";
-import { chooseJob, isNeeded, type SearchState } from "../gate/next-job.js";
-import type { SubjectShare } from "../gate/shares.js";
 import type { RunControls } from "../harness/run-controls.js";
 import { describeRunError } from "../harness/worker.js";
-import { drawTrial } from "../plan/shares.js";
 import type { FinishedRun } from "../run/result.js";
+import type { ClusterState, Job, Scheduler, SearchState } from "./policy.js";
 import { type PoolOptions, runPool, type Slot } from "./pool.js";
-import {
-  type Job,
-  keepSettled,
-  listClusterRecords,
-  listTrialRecords,
-  type SearchRecord,
-} from "./records.js";
+import { keepSettled, listClusterRecords, type RunSummary, type SearchRecord } from "./records.js";
 import { summarizeRun } from "./summary.js";
 
-export interface SearchProgress {
-  readonly trials: number;
-  readonly clusters: number;
-  /** How many of those only wait for the database. */
-  readonly parked: number;
-  /** For how much longer the clusters draw trials. */
-  readonly leftMs: number;
-  /** What a pass still lacks. */
-  readonly missing: readonly string[];
-  /** In a sweep, the indexes of the settings whose clusters have a job and are not parked. */
-  readonly settings: readonly number[];
-}
-
 export interface SearchOptions extends Pick<PoolOptions<Job>, "jobs" | "out" | "signal"> {
-  readonly shares: readonly SubjectShare[];
-  /** For so long the clusters draw trials. Afterwards only what a pass lacks goes on. */
-  readonly forMs: number;
+  readonly policy: Scheduler;
   /** Whether the first violation stops all clusters. */
   readonly failFast: boolean;
-  /** Whether each cluster is the only one that the database can have. */
-  readonly isAttached: boolean;
   /** The records of an earlier process, from which this search goes on. */
   readonly earlier: readonly SearchRecord[];
-  /** Whether the search uses its time after a violation too. */
-  readonly isCampaign?: boolean;
-  /** Default: `chooseJob`. */
-  readonly choose?: (state: SearchState) => Job | null;
   /** Default: `summarizeRun`. */
-  readonly summarize?: typeof summarizeRun;
-  /** Runs a test of this share on a new cluster. */
+  readonly summarize?: (run: FinishedRun) => RunSummary;
+  /** Runs a test on a new cluster, which starts for this job. */
   readonly runCluster: (
     test: ResolvedTest,
     controls: RunControls,
-    share: SubjectShare,
+    job: Job,
   ) => Promise<FinishedRun>;
   readonly observer: Partial<RunObserver>;
   readonly onRecord: (record: SearchRecord) => void;
-  readonly onProgress?: (progress: SearchProgress) => void;
+  /** Called every second. */
+  readonly onTick?: (state: SearchState) => void;
 }
 
-/**
- * Runs a search until its time is over and nothing that a pass lacks can be tried any more. Resolves
- * with its records, for `judgeSearch`, and with the first error that says what the user has got wrong.
- */
-export async function runSearch(options: SearchOptions) {
+export interface EndedSearch {
+  readonly records: readonly SearchRecord[];
+  /** The first error that says what the user has got wrong. */
+  readonly mistake: UsageError | null;
+}
+
+/** Runs the jobs of the policy until it has no more, or the signal is aborted. */
+export async function runSearch(options: SearchOptions): Promise<EndedSearch> {
   const search = new Search(options);
   const ticks = setInterval(() => search.tick(), TICK_MS);
   await runPool({
@@ -93,13 +66,16 @@ const AFTER_PROOF_MS = 3000;
  * A cluster is replaced at this age. No trial deletes its data, so an older one could fill its disk,
  * and the database would be blamed for the outage.
  */
-const AGE_MAX_MS = 5 * 60_000;
+export const AGE_MAX_MS = 5 * 60_000;
 /** Of the clusters that have ended in the same way, so many keep their folders. */
 const FOLDERS_MAX = 4;
 
 interface Cluster {
   readonly number: number;
-  readonly share: SubjectShare;
+  /** The job that it has started for. Its later jobs have the same subject and group. */
+  readonly first: Job;
+  /** A simulated cluster gets its only job before it starts. */
+  readonly isSimulated: boolean;
   readonly startedMs: number;
   readonly stop: AbortController;
   readonly slot: Slot;
@@ -109,15 +85,15 @@ interface Cluster {
   jobBeganMs: number | null;
   neighbours: number;
   /** Set if it was stopped for being one too many. Another cluster then gets its job. */
-  isDropped?: true;
+  isDropped: boolean;
   /** Set while its trial only waits for the database. */
-  isParked?: boolean;
+  isParked: boolean;
   /** Set if another cluster has taken its place meanwhile. It then ends after that trial. */
-  hasNoPlace?: boolean;
+  hasNoPlace: boolean;
 }
 
-const isSimulated = ({ share }: Cluster): boolean =>
-  "resolved" in share && share.resolved.test.simulated === true;
+/** Whether the cluster runs the trials of its own test, and gets none from the search. */
+const hasOwnTrials = ({ first }: Cluster): boolean => first.drawTrial === undefined;
 
 class Search {
   readonly records: SearchRecord[];
@@ -144,55 +120,43 @@ class Search {
     this.#hasViolation = clusters.some(({ status }) => status === "invalid");
   }
 
-  get #leftMs(): number {
-    return Math.max(0, Math.floor(this.#beganMs + this.#options.forMs - performance.now()));
-  }
-
   /** The next job of a cluster, or for a new one. */
   choose(cluster: Cluster | null): Job | null {
-    const { shares, failFast, isAttached, isCampaign, choose = chooseJob } = this.#options;
-    // A database that was already running stays as broken as it is.
-    if (this.#hasViolation && (failFast || isAttached)) return null;
-
-    const nowMs = performance.now();
-    const others = [...this.#clusters].filter((one) => one !== cluster);
-    // A cluster that is still starting has no claim to its job, if one that is ready can do it.
-    const working = others.filter(
-      (one) =>
-        one.jobBeganMs !== null || isSimulated(one) || one.share.subject !== cluster?.share.subject,
-    );
-    return choose({
-      shares,
-      records: this.records,
-      running: working.flatMap(({ job, jobBeganMs, startedMs, hasNoPlace }) =>
-        job === null
-          ? []
-          : { job, tookMs: nowMs - (jobBeganMs ?? startedMs), isParked: hasNoPlace },
-      ),
-      others: others.length,
-      // A new cluster must have time to start, and as much again to be worth that.
-      leftMs: this.#leftMs - (cluster === null ? 2 * this.#startMs : 0),
-      subject: cluster?.share.subject ?? null,
-      isFirst: cluster?.jobBeganMs === null,
-      goesOn: isCampaign,
-    });
+    const { policy, failFast } = this.#options;
+    return failFast && this.#hasViolation ? null : policy.next(this.#describe(cluster));
   }
 
-  /** Stops the clusters that start in vain, are too many or outlast a failed campaign, and reports the progress. */
+  /** The state of the search, as this cluster sees it. */
+  #describe(asking: Cluster | null): SearchState {
+    const nowMs = performance.now();
+    // A cluster that is still starting has no claim to its job, if one that is ready can do it.
+    const hasClaim = (other: Cluster): boolean =>
+      other.jobBeganMs !== null ||
+      other.isSimulated ||
+      other.first.subject !== asking?.first.subject;
+    const others = [...this.#clusters]
+      .filter((other) => other !== asking)
+      .map((other) => describeCluster(hasClaim(other) ? other : { ...other, job: null }, nowMs));
+    return {
+      records: this.records,
+      asking: asking && describeCluster(asking, nowMs),
+      others,
+      elapsedMs: nowMs - this.#beganMs,
+      startMs: this.#startMs,
+      hasViolation: this.#hasViolation,
+    };
+  }
+
+  /** Stops the clusters that start in vain, are obsolete or are too many, and reports the state. */
   tick(): void {
-    const { shares, isCampaign, onProgress } = this.#options;
-    const ended = listClusterRecords(this.records);
-    const hasFailed = ended.some(({ status }) => status === "invalid");
-    const isDecided = isCampaign && hasFailed && this.#leftMs === 0;
+    const { policy, onTick } = this.#options;
+    const state = this.#describe(null);
     for (const cluster of this.#clusters) {
-      // Once a setting of a sweep has crashed or hung, nobody waits for its other clusters.
-      const isUnwanted = cluster.isParked
-        ? ended.some(
-            ({ setting, summary }) =>
-              setting === cluster.share.setting && summary?.problem?.status === "invalid",
-          )
-        : cluster.jobBeganMs === null && this.choose(cluster) === null;
-      if (isUnwanted || isDecided) cluster.stop.abort();
+      const startsInVain =
+        cluster.jobBeganMs === null && !cluster.isParked && this.choose(cluster) === null;
+      if (startsInVain || policy.isObsolete(describeCluster(cluster, performance.now()), state)) {
+        cluster.stop.abort();
+      }
     }
 
     // On an overloaded machine a trial takes minutes, so the pool cannot wait for one to end. The
@@ -204,35 +168,26 @@ class Search {
       surplus.isDropped = true;
       surplus.stop.abort();
     }
-
-    // What a pass could do without is still missing while a cluster tries it once more.
-    const clusters = [...this.#clusters];
-    const jobs = clusters.flatMap(({ job }) => (job && isNeeded(job) ? job.share : []));
-    const lacks = listLacks(shares, this.records).filter(
-      (lack) => excuse(lack) === null || jobs.includes(lack.share),
-    );
-    const working = clusters.filter(({ job, isParked }) => job && !isParked);
-    onProgress?.({
-      trials: listTrialRecords(this.records).length,
-      clusters: clusters.length,
-      parked: clusters.filter(({ isParked }) => isParked).length,
-      settings: [...new Set(working.flatMap(({ share }) => share.setting ?? []))],
-      leftMs: this.#leftMs,
-      missing: [...new Set(lacks.map(nameLack))],
-    });
+    onTick?.(state);
   }
 
   async runCluster(job: Job, slot: Slot): Promise<void> {
     const { runCluster, failFast } = this.#options;
+    const number = this.#started++;
+    const { resolved, controls: own } = job.drawTest(number);
     const cluster: Cluster = {
-      number: this.#started++,
-      share: this.#findShare(job),
+      number,
+      first: job,
+      isSimulated: resolved.test.simulated === true,
       startedMs: performance.now(),
       stop: new AbortController(),
       slot,
       job,
-      jobBeganMs: null,
+      jobBeganMs: job.drawTrial === undefined ? performance.now() : null,
       neighbours: 0,
+      isDropped: false,
+      isParked: false,
+      hasNoPlace: false,
     };
     this.#clusters.add(cluster);
     for (const one of this.#clusters) {
@@ -241,63 +196,50 @@ class Search {
     this.#reporter ??= cluster;
 
     const signal = AbortSignal.any([cluster.stop.signal, slot.signal]);
-    const observer: RunObserver = {
-      ...completeObserver(this.#options.observer),
-      waiting() {
-        cluster.isParked = true;
-        cluster.hasNoPlace ||= slot.park();
-      },
-      note: (text) => {
-        if (cluster.isParked && (this.#speaker ??= cluster) !== cluster) return;
-        this.#options.observer.note?.(text);
-      },
-      eventLoopLag: slot.reportLag,
-      violation: (text) => this.#announce(cluster, text),
-    };
-    const controls = {
-      id: String(cluster.number + 1),
+    const pickTrial: PickTrial = async (ended) => this.#pick(cluster, ended);
+    const controls: RunControls = {
+      id: String(number + 1),
       signal,
-      failFast,
-      observer,
+      observer: this.#observe(cluster),
       isAdditional: this.#reporter !== cluster,
+      pickTrial: hasOwnTrials(cluster) ? undefined : pickTrial,
+      ...own,
+      failFast: failFast || own?.failFast === true,
     };
-
-    const { share } = cluster;
-    let running: Promise<FinishedRun>;
-    if ("draw" in share) {
-      const { resolved, command } = share.draw(job.number, this.#leftMs);
-      cluster.jobBeganMs = performance.now();
-      observer.trialEnded = (report) => this.#endTrial(cluster, report);
-      // After a violation a real cluster may be broken, so a new one is more useful.
-      const endsEarly = failFast || !resolved.test.simulated;
-      running = runCluster(resolved, { ...controls, command, failFast: endsEarly }, share);
-    } else {
-      // The seed of a cluster draws its requests. A simulated one has a single job, and what that shows
-      // must not depend on the order in which the clusters start.
-      const { resolved } = share;
-      const number = resolved.test.simulated ? job.number : cluster.number;
-      const test = { ...resolved.test, seed: (resolved.test.seed + number) % 2 ** 32 };
-      const pickTrial: PickTrial = async (ended) => this.#pick(cluster, ended);
-      running = runCluster({ ...resolved, test }, { ...controls, pickTrial }, share);
-    }
-    const outcome = await running.catch((error: unknown) => ({ error }));
+    const outcome = await runCluster(resolved, controls, job).catch((error: unknown) => ({
+      error,
+    }));
 
     this.#clusters.delete(cluster);
     if (this.#speaker === cluster) this.#speaker = null;
     this.#endCluster(cluster, outcome, signal.aborted);
   }
 
-  #findShare(job: Job): SubjectShare {
-    return this.#options.shares.find(({ name }) => name === job.share)!;
+  #observe(cluster: Cluster): RunObserver {
+    const { slot } = cluster;
+    const given = completeObserver(this.#options.observer);
+    return {
+      ...given,
+      waiting() {
+        cluster.isParked = true;
+        cluster.hasNoPlace ||= slot.park();
+      },
+      note: (text) => {
+        if (cluster.isParked && (this.#speaker ??= cluster) !== cluster) return;
+        given.note(text);
+      },
+      eventLoopLag: slot.reportLag,
+      violation: (text) => this.#announce(cluster, text),
+      trialEnded: (report) => this.#endTrial(cluster, report),
+    };
   }
 
   /** Records the trial that a cluster has ended, and gives it the next one. */
-  #pick(cluster: Cluster, ended: TrialReport | null): Awaited<ReturnType<PickTrial>> {
-    const { slot } = cluster;
+  #pick(cluster: Cluster, ended: TrialReport | null): PickedTrial | null {
     const nowMs = performance.now();
     if (ended === null) {
       this.#startMs = nowMs - cluster.startedMs;
-      if (!isSimulated(cluster)) cluster.job = this.choose(cluster);
+      if (!cluster.isSimulated) cluster.job = this.choose(cluster);
       if (cluster.job === null) cluster.stop.abort();
     } else {
       this.#endTrial(cluster, ended);
@@ -306,29 +248,15 @@ class Search {
         cluster.isDropped ||
         cluster.hasNoPlace ||
         nowMs - cluster.startedMs > AGE_MAX_MS ||
-        slot.isSurplus();
+        cluster.slot.isSurplus();
       cluster.isParked &&= ended.isLast;
       const next = mustEnd ? null : this.choose(cluster);
-      cluster.job = next && this.#findShare(next).subject === cluster.share.subject ? next : null;
+      cluster.job = next?.subject === cluster.first.subject ? next : null;
     }
 
-    const { job } = cluster;
-    const share = job && this.#findShare(job);
-    if (job === null || share === null || "draw" in share) return null;
-
+    if (cluster.job?.drawTrial === undefined) return null;
     cluster.jobBeganMs = nowMs;
-    const { resolved, own } = share;
-    const measured = listTrialRecords(this.records).findLast(
-      (one) => one.failover?.state === "known" && one.setting === share.setting,
-    );
-    const failover = isSimulated(cluster) ? undefined : measured?.failover;
-    const trial = drawTrial(resolved, own, { ...job, failover });
-    // The limit of a simulated trial would be in virtual time.
-    const isWhole = (isNeeded(job) && !job.endsInTime) || isSimulated(cluster);
-    const limitMs = Math.min(AGE_MAX_MS, Math.max(TICK_MS, this.#leftMs));
-    // With `failFast`, the command is to end as soon as a limit is over.
-    const leftMs = this.#options.failFast || isSimulated(cluster) ? 0 : limitMs;
-    return { trial: isWhole ? trial : { ...trial, limitMs }, failover, leftMs };
+    return cluster.job.drawTrial();
   }
 
   #endTrial(cluster: Cluster, ended: TrialReport): void {
@@ -337,11 +265,9 @@ class Search {
     const { isLast: _isLast, ...report } = ended;
     const nowMs = performance.now();
     const tookMs = Math.round(nowMs - cluster.jobBeganMs!);
-    // A whole test aims at no situation, so each of its trials is all that its share asks for.
-    const job = { ...cluster.job!, ...("draw" in cluster.share && { isAimed: true }) };
     cluster.jobBeganMs = nowMs;
-    const { setting } = cluster.share;
-    this.#record({ kind: "trial", cluster: cluster.number, setting, ...job, ...report, tookMs });
+    const { label, group } = cluster.job!;
+    this.#record({ kind: "trial", cluster: cluster.number, group, ...label, ...report, tookMs });
   }
 
   #endCluster(
@@ -349,7 +275,7 @@ class Search {
     outcome: FinishedRun | { error: unknown },
     wasStopped: boolean,
   ): void {
-    const { number, neighbours, job, jobBeganMs } = cluster;
+    const { number, first, neighbours, job, jobBeganMs } = cluster;
     const run = "error" in outcome ? null : outcome;
     const status = run?.verdict.status ?? "unknown";
     if (status !== "valid" && this.#reporter === cluster) this.#reporter = null;
@@ -361,20 +287,20 @@ class Search {
       if (run !== null) rmSync(run.dir, { recursive: true, force: true });
       return;
     }
-    const whole = "draw" in cluster.share ? job! : undefined;
-    if (job !== null && jobBeganMs !== null && whole === undefined) {
+    if (job !== null && jobBeganMs !== null && !hasOwnTrials(cluster)) {
       this.#endTrial(cluster, { effects: [], isWhole: false, isLast: true });
     }
 
     const record = {
       kind: "cluster",
       cluster: number,
-      setting: cluster.share.setting,
+      group: first.group,
       neighbours,
       status,
-      whole,
+      whole: hasOwnTrials(cluster) ? first.label : undefined,
       endedMs: Math.round(performance.now() - this.#beganMs),
       wasInterrupted: isInterrupted && status === "unknown",
+      wasParked: cluster.isParked,
     } as const;
     if ("error" in outcome) {
       const { error } = outcome;
@@ -387,23 +313,26 @@ class Search {
       return;
     }
 
-    const summary = (this.#options.summarize ?? summarizeRun)(outcome);
+    const summary = this.#summarize(cluster, outcome);
+    this.#record({ ...record, because: outcome.verdict.because, summary });
+    if (status === "invalid") this.#stopAfterViolation(null);
+  }
+
+  /** Sums up the run of a cluster, and removes its folder if enough clusters have ended in the same way. */
+  #summarize(cluster: Cluster, run: FinishedRun): RunSummary {
+    const { summarize = summarizeRun } = this.#options;
+    const summary = summarize(run);
     const alike = listClusterRecords(this.records).filter(
-      ({ setting, summary: other }) =>
-        setting === record.setting &&
+      ({ group, summary: other }) =>
+        group === cluster.first.group &&
         other?.outline.title === summary.outline.title &&
         other.findings[0]?.name === summary.findings[0]?.name &&
         other.dir !== null,
     );
-    const isKept = alike.length < FOLDERS_MAX || this.#reporter === cluster || summary.logged;
-    if (!isKept) rmSync(outcome.dir, { recursive: true, force: true });
-    const { because } = outcome.verdict;
-    this.#record({ ...record, because, summary: isKept ? summary : { ...summary, dir: null } });
-    if (status === "invalid") this.#stopAfterViolation(null);
-    // A sweep has said so at once, with the name of the setting.
-    if (record.wasInterrupted && cluster.isParked && record.setting === undefined) {
-      this.#options.observer.warning?.(`a cluster was parked: ${because}`);
-    }
+    if (alike.length < FOLDERS_MAX || this.#reporter === cluster || summary.logged) return summary;
+
+    rmSync(run.dir, { recursive: true, force: true });
+    return { ...summary, dir: null };
   }
 
   #record(record: SearchRecord): void {
@@ -432,3 +361,14 @@ class Search {
     setTimeout(() => finder?.stop.abort(), AFTER_PROOF_MS).unref();
   }
 }
+
+const describeCluster = (cluster: Cluster, nowMs: number): ClusterState => ({
+  number: cluster.number,
+  subject: cluster.first.subject,
+  group: cluster.first.group,
+  job: cluster.job?.label ?? null,
+  tookMs: nowMs - (cluster.jobBeganMs ?? cluster.startedMs),
+  isStarting: cluster.jobBeganMs === null,
+  isParked: cluster.isParked,
+  hasNoPlace: cluster.hasNoPlace,
+});

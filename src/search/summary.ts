@@ -5,13 +5,20 @@ import { formatCount, formatNumber } from "../../checker/base/text.js";
 import { findDetails } from "../../checker/checks.js";
 import { sumReached } from "../../checker/run/situations.js";
 import { sumOutcomes } from "../../checker/run/tested.js";
+import type { Validity } from "../../checker/verdict.js";
 import { judgeWithoutLimits } from "../check/limits.js";
 import { chooseCommand } from "../core/test-spec.js";
-import { describeDefects, formatDefect, summarizeDefect } from "../diagnosis/defect-summary.js";
+import {
+  type DescribedDefects,
+  describeDefects,
+  formatDefect,
+  summarizeDefect,
+} from "../diagnosis/defect-summary.js";
 import {
   describeLogged,
   hasWrongAnswer,
   joinTitles,
+  type Outline,
   outlineVerdict,
 } from "../diagnosis/outline.js";
 import { joinWorkloads } from "../diagnosis/scorecard.js";
@@ -41,13 +48,28 @@ type Joined = Pick<ClusterRecord, "status" | "because" | "whole" | "summary">;
 const listSummaries = (clusters: readonly Joined[]): readonly RunSummary[] =>
   clusters.flatMap(({ summary }) => summary ?? []);
 
+/** Several clusters, described as one run. */
+export interface JoinedClusters extends DescribedDefects {
+  /** The run directory with the worst verdict; null if none was kept. */
+  readonly dir: string | null;
+  /** The run directories that the other clusters have kept. */
+  readonly otherDirs: readonly string[];
+  /** The command that repeats the run in `dir`. */
+  readonly command: string;
+  /** The verdict without the limits. */
+  readonly verdict: Validity;
+  /** The failures that nodes have logged, in a sentence for each cluster that has any. */
+  readonly logged: readonly string[];
+  readonly outline: Outline;
+}
+
 /**
  * Describes the clusters of a test as one run. `deciding` are those on which the verdict rests, and one
  * of them must have a summary. A defect that several have found is described once, with the
  * lines that only the logs of failed clusters have. Drawn tests promise
  * different things, so those that have passed add only to the counts.
  */
-export function joinClusters(all: readonly Joined[], deciding: readonly Joined[]) {
+export function joinClusters(all: readonly Joined[], deciding: readonly Joined[]): JoinedClusters {
   const detailed = deciding.filter(({ whole, status }) => !whole || status !== "valid");
   const described = detailed.length > 0 ? detailed : deciding.slice(0, 1);
   const counted = all.filter((one) => one.status !== "unknown" || deciding.includes(one));

@@ -29,7 +29,10 @@ interface RunnerOptions {
 }
 
 /** Calls `work` with a new runner. No worker process is left when the promise settles. */
-export async function withRunner<T>(options: RunnerOptions, work: (runner: Runner) => Promise<T>) {
+export async function withRunner<T>(
+  options: RunnerOptions,
+  work: (runner: Runner) => Promise<T>,
+): Promise<T> {
   const runner = new Runner(options);
   try {
     return await work(runner);

@@ -24,7 +24,6 @@ import type { ResolvedTest, TestSource } from "../core/resolved-test.js";
 import { hideInCommand, hideInOptions } from "../core/secrets.js";
 import { isRegister } from "../core/test-spec.js";
 import { UsageError } from "../core/usage-error.js";
-import { readSearchFlags, WALKING_TIME } from "../gate/select-tests.js";
 import { joinShares, type SubjectShare } from "../gate/shares.js";
 import type { Given } from "../option.js";
 import { createCast } from "../plan/cast.js";
@@ -34,6 +33,7 @@ import type { Share } from "../plan/shares.js";
 import { findMode, MODES } from "../reference/modes/modes.js";
 import { REFERENCE } from "../reference/reference.js";
 import { DEFAULT_STORE_NODES } from "../reference/settings.js";
+import { readSearchFlags, WALKING_TIME } from "../search/flags.js";
 import { WHOLE } from "../search/parts.js";
 import { findUnfinished } from "../search/results-file.js";
 import { WORKLOADS } from "../workload/presets.js";
@@ -266,7 +266,7 @@ function planSetting(
         ...share,
         name: nameShare({ index }, share.name),
         subject: String(index),
-        setting: index,
+        group: index,
       }),
     ),
     untested: listUntested(resolved, isChosen),

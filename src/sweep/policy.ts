@@ -1,16 +1,92 @@
-/** Chooses what a free cluster of a sweep does next. Pure. */
+/** The policy of a sweep: each setting is measured, and then one search runs over all of them. Pure. */
 
-import { sortBy, sumBy } from "es-toolkit";
+import { sortBy, sumBy, takeWhile } from "es-toolkit";
 import type { CheckName } from "../../checker/judge.js";
-import { chooseJob, isNeeded, type SearchState, USUAL_TRIAL_MS } from "../gate/next-job.js";
+import { chooseJob, isNeeded, type ShareState, USUAL_TRIAL_MS } from "../gate/next-job.js";
+import { createJob, describeShares, type GatePlan } from "../gate/policy.js";
 import {
+  type ClusterTest,
+  countProgress,
   type Job,
+  type Policy,
+  type SearchProgress,
+  type SearchState,
+} from "../search/policy.js";
+import {
+  type JobLabel,
+  keepSettled,
   listClusterRecords,
   listTrialRecords,
   type SearchRecord,
 } from "../search/records.js";
-import { nameShare, type PlannedSetting, SHARES } from "./plan.js";
-import { isOfSurvival, reviewRecords } from "./rows.js";
+import { nameShare, type PlannedSetting, type PlannedSweep, SHARES } from "./plan.js";
+import { isOfSurvival, reviewRecords, type SettingSummary, summarizeSetting } from "./rows.js";
+
+/** The verdict of a sweep is a row for each setting. */
+export const createSweepPolicy = (sweep: PlannedSweep): Policy<readonly SettingSummary[]> => ({
+  next(state) {
+    const plan = planSearch(sweep, state.records);
+    const label = chooseSweepJob(sweep.settings, describeShares(plan, state));
+    if (label === null) return null;
+
+    const job = createJob(label, plan, state);
+    return { ...job, drawTest: (cluster) => fitTest(job.drawTest(cluster), job, sweep, state) };
+  },
+
+  // Once a setting has crashed or hung, nobody waits for its other clusters.
+  isObsolete: (cluster, { records }) =>
+    cluster.isParked &&
+    listClusterRecords(records).some(
+      ({ group, summary }) => group === cluster.group && summary?.problem?.status === "invalid",
+    ),
+
+  judge: (records) => sweep.settings.map((setting) => summarizeSetting(setting, records)),
+});
+
+/** The time of a sweep counts from the end of the last whole run before the walks. */
+function planSearch({ settings, forMs }: PlannedSweep, records: readonly SearchRecord[]): GatePlan {
+  const shares = settings.flatMap((setting) => setting.shares);
+  const isOfWalk = (record: SearchRecord): boolean =>
+    "share" in record && shares.some((one) => one.name === record.share && !("draw" in one));
+  const beforeWalks = listClusterRecords(takeWhile(records, (record) => !isOfWalk(record)));
+  return { shares, forMs: (beforeWalks.at(-1)?.endedMs ?? 0) + forMs };
+}
+
+/** Whether a job has the machine to itself, because its real latencies are measured. */
+export const runsAlone = ({ drawTrial }: Job, { isSimulated }: PlannedSweep): boolean =>
+  drawTrial === undefined && !isSimulated;
+
+/** Fits the test of a new cluster to what its setting has shown so far. */
+function fitTest(
+  { resolved }: ClusterTest,
+  job: Job,
+  sweep: PlannedSweep,
+  { records }: SearchState,
+): ClusterTest {
+  const setting = sweep.settings[job.group!]!;
+  // A cluster ends at its first violation, so it must not expect what is known to fail.
+  const open = listOpenChecks(setting, job.drawTrial === undefined ? [] : keepSettled(records));
+  const expectedChecks = open.length > 0 ? open : resolved.test.expectedChecks;
+
+  // Replicas that differ are waited for, which takes time only if they are real.
+  const { violated } = reviewRecords(setting, records);
+  const hasDiverged = violated.some(({ checker }) => checker === "converges");
+  return {
+    resolved: { ...resolved, test: { ...resolved.test, expectedChecks } },
+    controls: {
+      measured: sweep.isSimulated ? {} : { hasDiverged },
+      // Recording messages would add to the latencies.
+      messages: runsAlone(job, sweep) ? "none" : undefined,
+    },
+  };
+}
+
+/** What is missing are the settings whose clusters still work. */
+export function describeProgress(sweep: PlannedSweep, state: SearchState): SearchProgress {
+  const working = state.others.filter(({ job, isParked }) => job !== null && !isParked);
+  const missing = new Set(working.map(({ group }) => sweep.settings[group!]!.name));
+  return { ...countProgress(state, planSearch(sweep, state.records).forMs), missing: [...missing] };
+}
 
 /**
  * The next job: first the figures of all settings, then their runs under load, and then walks. Real
@@ -18,8 +94,8 @@ import { isOfSurvival, reviewRecords } from "./rows.js";
  */
 export function chooseSweepJob(
   settings: readonly PlannedSetting[],
-  state: SearchState,
-): Job | null {
+  state: ShareState,
+): JobLabel | null {
   const { simulated } = settings[0]!.resolved.test;
   for (const stage of [SHARES.figures, SHARES.load]) {
     const names = settings.map((setting) => nameShare(setting, stage));
@@ -33,7 +109,10 @@ export function chooseSweepJob(
 }
 
 /** The settings take turns, so that a slow phase of the machine hits all alike. */
-function chooseWholeRun(names: string[], { shares, records, running }: SearchState): Job | null {
+function chooseWholeRun(
+  names: string[],
+  { shares, records, running }: ShareState,
+): JobLabel | null {
   const begun = [
     ...listClusterRecords(records).map(({ whole }) => whole),
     ...running.map(({ job }) => job),
@@ -58,7 +137,7 @@ const REFUTED_WEIGHT = 0.25;
  * comes first, and the rest of the time goes to the setting that is furthest behind. A setting that
  * is refuted needs no pass, so after that time its real nodes only show how many of them may be down.
  */
-function chooseWalk(settings: readonly PlannedSetting[], state: SearchState): Job | null {
+function chooseWalk(settings: readonly PlannedSetting[], state: ShareState): JobLabel | null {
   const offers = settings.flatMap((setting) => {
     const isOwn = state.subject === String(setting.index);
     const { shares, records, missed, failure, undecided } = reviewRecords(setting, state.records);
@@ -94,7 +173,7 @@ function chooseWalk(settings: readonly PlannedSetting[], state: SearchState): Jo
 }
 
 /** The checks of a setting that no run has violated yet. Its next cluster expects only these. */
-export function listOpenChecks(
+function listOpenChecks(
   setting: PlannedSetting,
   records: readonly SearchRecord[],
 ): readonly CheckName[] {

@@ -7,19 +7,14 @@ import type { Validity } from "../../checker/verdict.js";
 import { LOST, STALE } from "../diagnosis/scorecard.js";
 import { listTrialRecords, type SearchRecord, type Speed } from "../search/records.js";
 import type { PlannedSweep } from "./plan.js";
-import {
-  findNeeded,
-  isGuaranteed,
-  type Property,
-  type SettingSummary,
-  summarizeSetting,
-} from "./rows.js";
+import { createSweepPolicy } from "./policy.js";
+import { findNeeded, isGuaranteed, type Property, type SettingSummary } from "./rows.js";
 
 /** The content of `sweep.json`. */
 export type SweepReport = ReturnType<typeof reportSweep>;
 
 export function reportSweep(
-  { settings: planned, fixed, command, isSimulated }: PlannedSweep,
+  plan: PlannedSweep,
   {
     records,
     ...progress
@@ -29,7 +24,8 @@ export function reportSweep(
     readonly interrupted: boolean;
   },
 ) {
-  const settings = planned.map((setting) => summarizeSetting(setting, records));
+  const { settings: planned, fixed, command, isSimulated } = plan;
+  const settings = createSweepPolicy(plan).judge(records);
   const tests = planned.map(({ resolved }) => resolved.test);
   return {
     format: 7,

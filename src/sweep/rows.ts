@@ -9,11 +9,11 @@ import { parseExpectation } from "../core/expectation.js";
 import type { Guarantees } from "../core/guarantees.js";
 import type { ServiceWithout } from "../core/trial.js";
 import { joinScores, LOST, type Score, STALE } from "../diagnosis/scorecard.js";
+import { findUntestedPromise } from "../gate/conclusion.js";
 import { judgeSearch } from "../gate/evidence.js";
-import { findUntestedPromise } from "../gate/run-test.js";
 import {
   type ClusterRecord,
-  type Job,
+  type JobLabel,
   keepSettled,
   listClusterRecords,
   listTrialRecords,
@@ -89,7 +89,7 @@ const isNeeded = ({ shown }: PlannedSetting, { isExpected, checker }: Score): bo
  * ends at a violation of that too. So its status here says only whether its trials count.
  */
 export function reviewRecords(setting: PlannedSetting, all: readonly SearchRecord[]) {
-  const own = all.filter((record) => record.setting === setting.index);
+  const own = all.filter((record) => record.group === setting.index);
   const raw = listClusterRecords(own);
   const violated = raw.flatMap(listViolated);
   const isOpen = (score: Score): boolean =>
@@ -140,7 +140,7 @@ export function reviewRecords(setting: PlannedSetting, all: readonly SearchRecor
 }
 
 /** Whether the job is a walk that shows how many nodes may be down with this setting. */
-export const isOfSurvival = (setting: PlannedSetting, { share }: Job): boolean =>
+export const isOfSurvival = (setting: PlannedSetting, { share }: JobLabel): boolean =>
   [SHARES.oneDown, SHARES.moreDown].some((name) => share === nameShare(setting, name));
 
 /** The outages of the latest walk of this share that could be judged. Its cluster need not have ended. */
@@ -169,7 +169,7 @@ export function summarizeSetting(
   all: readonly SearchRecord[],
 ): SettingSummary {
   const { resolved, values, goal, guarantees } = setting;
-  const raw = listClusterRecords(all).filter((record) => record.setting === setting.index);
+  const raw = listClusterRecords(all).filter((record) => record.group === setting.index);
   // A cluster that was interrupted counts only for its violations.
   const { shares, records, wholes, missed, failure } = reviewRecords(setting, keepSettled(all));
   // The figures were measured, whatever became of the run afterwards.

@@ -5,7 +5,7 @@
 
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { once, pick, takeWhile } from "es-toolkit";
+import { once, pick } from "es-toolkit";
 import { findDetails } from "../../checker/checks.js";
 import { isEvidence } from "../../checker/judge.js";
 import type { KindFigures } from "../../checker/run/performance-details.js";
@@ -15,27 +15,25 @@ import { type RunObserver, SILENT_OBSERVER } from "../core/observer.js";
 import { writeFileAtomically, writeJson } from "../directory/create-run.js";
 import { CLUSTERS_DIR } from "../directory/files.js";
 import { updateIndex } from "../directory/update-index.js";
-import type { SubjectShare } from "../gate/shares.js";
 import { requireResourcesOfAll } from "../harness/requirements.js";
 import { renderSvgFile } from "../report/chart/svg-chart.js";
 import type { FinishedRun } from "../run/result.js";
 import { WHOLE } from "../search/parts.js";
+import type { Job, SearchProgress } from "../search/policy.js";
 import {
-  keepSettled,
   listClusterRecords,
   type RunSummary,
   type SearchRecord,
   type Speed,
 } from "../search/records.js";
-import { openSuiteResults } from "../search/results-file.js";
-import { runSearch, type SearchProgress } from "../search/search.js";
+import { openResultsFile } from "../search/results-file.js";
+import { runSearch } from "../search/search.js";
 import { summarizeRun } from "../search/summary.js";
 import { limitJobs, withRunner } from "../search/workers.js";
 import { listSweepCharts, renderSweep } from "./page.js";
 import { nameShare, type PlannedSweep, SHARES } from "./plan.js";
-import { chooseSweepJob, listOpenChecks } from "./policy.js";
+import { createSweepPolicy, describeProgress, runsAlone } from "./policy.js";
 import { reportSweep, type SweepReport } from "./report.js";
-import { reviewRecords } from "./rows.js";
 
 export interface SweepControls {
   /** The directory that gets the folder of the sweep. */
@@ -54,14 +52,14 @@ export interface SweepControls {
 
 /** @throws UsageError if this machine cannot run the tests, or no setting runs because of a mistake */
 export async function runPlannedSweep(plan: PlannedSweep, controls: SweepControls) {
-  const { settings, seed, isSimulated } = plan;
+  const { settings, seed } = plan;
   const { out, signal, observer } = controls;
   await requireResourcesOfAll(
     settings.map(({ resolved }) => resolved),
     observer.note,
   );
 
-  const { dir, header, earlier, append } = openSuiteResults(out, "sweep", {
+  const { dir, header, earlier, append, finish } = openResultsFile<SearchRecord>(out, "sweep", {
     file: plan.fixed["db"] ?? "sweep",
     seed,
     part: WHOLE,
@@ -77,90 +75,63 @@ export async function runPlannedSweep(plan: PlannedSweep, controls: SweepControl
   const clusters = join(dir, CLUSTERS_DIR);
   mkdirSync(clusters, { recursive: true });
 
-  const records: SearchRecord[] = [...(earlier?.records ?? [])];
+  const records: SearchRecord[] = [...(earlier?.lines ?? [])];
   const report = (): SweepReport =>
     reportSweep(plan, { records, startedAt: header.startedAt, interrupted: signal.aborted });
   const onAbort = (): void => controls.onInterrupted?.(report());
   signal.addEventListener("abort", onAbort);
 
   const limits = await Promise.all(settings.map(({ resolved }) => limitJobs(resolved, plan.jobs)));
-  const shares = settings.flatMap((setting) => setting.shares);
-  const isOfWalk = (record: SearchRecord): boolean =>
-    "share" in record && shares.some((one) => one.name === record.share && !("draw" in one));
   const hasResults = () => listClusterRecords(records).some(({ summary }) => summary);
   const showFigures = once(
     () => hasResults() && !signal.aborted && controls.onMeasured?.(report()),
   );
-  // The share of the run that has the machine to itself.
-  let alone: SubjectShare | null = null;
+  // The job that has the machine to itself.
+  let alone: Job | null = null;
+
+  /** Shows the progress of a cluster while it has the machine to itself, and names its setting. */
+  const observeCluster = (job: Job, ofSearch: Partial<RunObserver>): Partial<RunObserver> => {
+    const setting = settings[job.group!]!;
+    // A run that was parked no longer says what the command does.
+    const ifAlone = () => (alone === job ? observer : SILENT_OBSERVER);
+    return {
+      ...(alone && observer),
+      ...pick(ofSearch, ["eventLoopLag", "waiting", "trialEnded"]),
+      phase: (...state) => ifAlone().phase(...state),
+      waitContinues: (...wait) => ifAlone().waitContinues(...wait),
+      note: (text) => ofSearch.note!(`${text} (${setting.name})`),
+      violation: undefined,
+      warning: (text) => observer.warning(settings.length > 1 ? `${setting.name}: ${text}` : text),
+    };
+  };
 
   const { mistake } = await withRunner({ label: dir, signal }, (runner) =>
     runSearch({
-      shares,
-      choose: (state) => chooseSweepJob(settings, state),
+      policy: createSweepPolicy(plan),
       jobs: limits.includes(1) ? 1 : limits[0]!,
-      // The time counts from the end of the last whole run before the walks.
-      get forMs() {
-        const first = listClusterRecords(takeWhile(records, (record) => !isOfWalk(record)));
-        return (first.at(-1)?.endedMs ?? 0) + plan.forMs;
-      },
       out: clusters,
       signal,
       failFast: false,
-      isAttached: false,
       earlier: records,
       summarize: summarizeWithFigures,
       observer: pick(observer, ["warning", "note"]),
-      onProgress(progress) {
-        if (alone !== null) return;
-        const missing = progress.settings.map((index) => settings[index]!.name);
-        controls.onProgress?.({ ...progress, missing });
+      onTick(state) {
+        if (alone === null) controls.onProgress?.(describeProgress(plan, state));
       },
       onRecord(record) {
         records.push(record);
         append(record);
       },
-      runCluster(resolved, given, share) {
-        const setting = settings[share.setting!]!;
-        const isWhole = "draw" in share;
-        if (share.name !== nameShare(setting, SHARES.figures)) showFigures();
-        alone = isWhole && !isSimulated ? share : null;
+      runCluster(resolved, given, job) {
+        const setting = settings[job.group!]!;
+        if (job.label.share !== nameShare(setting, SHARES.figures)) showFigures();
+        alone = runsAlone(job, plan) ? job : null;
         if (alone) controls.onRun?.(`${setting.name} (${setting.index + 1} of ${settings.length})`);
 
-        // A cluster ends at its first violation, so it must not expect what is known to fail.
-        const open = listOpenChecks(setting, isWhole ? [] : keepSettled(records));
-        const test = {
-          ...resolved.test,
-          expectedChecks: open.length > 0 ? open : resolved.test.expectedChecks,
-        };
-
-        // Replicas that differ are waited for, which takes time only if they are real.
-        const { violated } = reviewRecords(setting, records);
-        const hasDiverged = violated.some(({ checker }) => checker === "converges");
-
-        // A run that was parked no longer says what the command does.
-        const ifAlone = () => (alone === share ? observer : SILENT_OBSERVER);
+        const own = observeCluster(job, given.observer!);
         return runner.run(
-          { ...resolved, test },
-          {
-            ...given,
-            out: clusters,
-            failFast: false,
-            isAdditional: true,
-            measured: isSimulated ? {} : { hasDiverged },
-            // Recording messages would add to the latencies.
-            messages: alone ? "none" : undefined,
-            observer: {
-              ...(alone && observer),
-              ...pick(given.observer!, ["eventLoopLag", "waiting", "trialEnded"]),
-              phase: (...state) => ifAlone().phase(...state),
-              waitContinues: (...wait) => ifAlone().waitContinues(...wait),
-              note: (text) => given.observer!.note!(`${text} (${setting.name})`),
-              violation: undefined,
-              warning: (text) =>
-                observer.warning(settings.length > 1 ? `${setting.name}: ${text}` : text),
-            },
-          },
+          resolved,
+          { ...given, out: clusters, isAdditional: true, observer: own },
           true,
         );
       },
@@ -169,7 +140,7 @@ export async function runPlannedSweep(plan: PlannedSweep, controls: SweepControl
 
   // A mistake of only some settings may be due to their values, and the others are still compared.
   if (mistake !== null && !hasResults()) throw mistake;
-  if (!signal.aborted) append({ kind: "end" });
+  if (!signal.aborted) finish();
 
   observer.phase("done", dir);
   const ended = report();

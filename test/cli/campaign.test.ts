@@ -63,7 +63,7 @@ test("results pass only if their file is complete and intact, and their suite is
   expect(await judge(lines.slice(0, -1).join(""))).toMatch(/^2 .*have not finished: 1$/);
   expect(await judge(`${whole}{"kind":"tri`)).toMatch(/^2 .*have not finished: 1$/);
   expect(await judge(lines.toSpliced(1, 1).join(""))).toMatch(/^2 line 2 of .* is damaged/);
-  expect(await judge(whole.replace('"tookMs"', '"tookMz"'))).toMatch(/^2 line 2 of .* is damaged/);
+  expect(await judge(whole.replace('"tookMs"', '"tookMz"'))).toMatch(/^2 line 3 of .* is damaged/);
   expect(await judge(whole)).toBe("0 ");
 
   writeFileSync(join(dir, "kvtest.config.yaml"), `tests: [${CALM.replace("3", "5")}]`);

@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { describeReruns, describeSearch } from "../../src/cli/progress-text.js";
 import type { RerunProgress } from "../../src/rerun/reruns.js";
-import type { SearchProgress } from "../../src/search/search.js";
+import type { SearchProgress } from "../../src/search/policy.js";
 
 const SEARCH = { trials: 31, clusters: 9, parked: 0, leftMs: 0, missing: [], settings: [] };
 

@@ -100,7 +100,7 @@ longTest.each([
   for (const [setting, { name: title, properties, staleShare }] of settings.entries()) {
     // The first run has no faults.
     const runs: Scorecard[] = [];
-    for (const { summary } of clusters.filter((cluster) => cluster.setting === setting)) {
+    for (const { summary } of clusters.filter((cluster) => cluster.group === setting)) {
       // Without its verdict, --like repeats a run as it was, and does not shrink its violation.
       if (summary!.dir !== null) rmSync(resolve(dir, summary!.dir, "verdict.json"));
       runs.push(await compareOutputs(summary!.command.replace("npx kvtest ", "")));

@@ -8,7 +8,7 @@ import { expect, test } from "vitest";
 import { judgeSearch, type SearchShare } from "../../src/gate/evidence.js";
 import { chooseJob, isNeeded } from "../../src/gate/next-job.js";
 import {
-  type Job,
+  type JobLabel,
   keepSettled,
   listClusterRecords,
   type RunSummary,
@@ -64,19 +64,19 @@ const drawPools = (store: typeof ANY, forMs: fc.Arbitrary<number>): fc.Arbitrary
 interface Cluster {
   readonly number: number;
   readonly subject: string;
-  job: Job;
+  job: JobLabel;
   beganMs: number;
 }
 
 /** Runs the pool as `search.ts` does. Returns the records, and each job with its time. */
 function simulate({ shares, places, forMs }: Pool) {
   const records: SearchRecord[] = [];
-  const begun: (Job & { readonly atMs: number; readonly afterViolation: boolean })[] = [];
+  const begun: (JobLabel & { readonly atMs: number; readonly afterViolation: boolean })[] = [];
   const clusters = new Set<Cluster>();
-  const findShare = (job: Job) => shares.find(({ name }) => name === job.share)!;
+  const findShare = (job: JobLabel) => shares.find(({ name }) => name === job.share)!;
   let nowMs = 0;
 
-  const ask = (asking: Cluster | null): Job | null => {
+  const ask = (asking: Cluster | null): JobLabel | null => {
     const others = [...clusters].filter((one) => one !== asking);
     const running = others.map(({ job, beganMs }) => ({ job, tookMs: nowMs - beganMs }));
     const leftMs = Math.max(0, forMs - nowMs);
@@ -306,7 +306,7 @@ function runCampaign(count: number, endings: readonly Ending[]) {
   for (let cluster = 0, job; (job = chooseJob({ ...state, records })); cluster++) {
     const ending = endings[cluster] ?? "valid";
     const status = ending === "valid" || ending === "invalid" ? ending : "unknown";
-    const trial = { ...TRIAL, ...job, cluster, isAimed: true, isWhole: ending !== "stalled" };
+    const trial = { ...TRIAL, ...job, cluster, isWhole: ending !== "stalled" };
     const hasStarted = ending !== "no start";
     const summary = hasStarted ? ({ hasStalled: ending === "stalled" } as RunSummary) : undefined;
     const ended = { ...NO_START, cluster, status, neighbours: 1, whole: job, summary } as const;

@@ -1,6 +1,7 @@
 import { describe, expect, test } from "vitest";
 import type { SuiteTest } from "../../src/config/suite.js";
-import { formatAnnotations, formatJunit, formatSummary } from "../../src/gate/junit.js";
+import { formatAnnotations, formatSummary } from "../../src/gate/github.js";
+import { formatJunit } from "../../src/gate/junit.js";
 import type { TestResult } from "../../src/gate/test-result.js";
 import {
   type Attempt,

@@ -1,4 +1,5 @@
 import { expect, test } from "vitest";
+import { createGatePolicy } from "../../src/gate/policy.js";
 import { countCores } from "../../src/search/machine.js";
 import { runSearch } from "../../src/search/search.js";
 import { freshDir, until } from "../cli/kvtest.js";
@@ -13,17 +14,17 @@ test.runIf(countCores() > 1)(
     let started = 0;
 
     const search = runSearch({
-      shares: setting!.shares.filter((share) => !("draw" in share)),
-      forMs: 600_000,
+      policy: createGatePolicy({
+        shares: setting!.shares.filter((share) => !("draw" in share)),
+        forMs: 600_000,
+      }),
       jobs: null,
       out: freshDir(),
       signal: interruption.signal,
       failFast: false,
-      isAttached: false,
       earlier: [],
       observer: {},
       onRecord() {},
-      onProgress() {},
       // Each cluster is a second late, and its first trial lasts until it is stopped.
       async runCluster(_, { signal, observer, pickTrial }) {
         const number = started++;

@@ -4,9 +4,10 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { CheckName } from "../../checker/judge.js";
 import type { Score } from "../../src/diagnosis/scorecard.js";
-import type { Job, RunSummary, SearchRecord, Speed } from "../../src/search/records.js";
+import type { ClusterState, Job } from "../../src/search/policy.js";
+import type { JobLabel, RunSummary, SearchRecord, Speed } from "../../src/search/records.js";
 import { type PlannedSweep, planSweep, SHARES } from "../../src/sweep/plan.js";
-import { chooseSweepJob, listOpenChecks } from "../../src/sweep/policy.js";
+import { createSweepPolicy } from "../../src/sweep/policy.js";
 import { reportSweep } from "../../src/sweep/report.js";
 import { freshDir } from "../cli/kvtest.js";
 
@@ -71,19 +72,21 @@ export const report = (
 
 /** Plays the search of `run-sweep.ts`. Each job gets a new cluster, and `places` of them run at once. */
 export function play(
-  { settings }: PlannedSweep,
+  sweep: PlannedSweep,
   stores: readonly Store[],
   { places = 1, forMs = 0 } = {},
 ): readonly SearchRecord[] {
+  const { settings } = sweep;
+  const policy = createSweepPolicy({ ...sweep, forMs });
   const records: SearchRecord[] = [];
   const shares = settings.flatMap((setting) => setting.shares);
 
-  const run = (job: Job, expected: readonly CheckName[]): void => {
+  const run = (job: JobLabel, expected: readonly CheckName[]): void => {
     const share = shares.find(({ name }) => name === job.share)!;
-    const { index, resolved } = settings[share.setting!]!;
+    const { index, resolved } = settings[share.group!]!;
     const store = stores[index]!;
     const whole = "draw" in share ? job : undefined;
-    const ids = { cluster: records.length, setting: index };
+    const ids = { cluster: records.length, group: index };
     const ended = { kind: "cluster", ...ids, whole, neighbours: 0 } as const;
     if (store.fault === "does not start") {
       records.push({ ...ended, status: "unknown", because: "n2 did not start." });
@@ -107,31 +110,39 @@ export function play(
     records.push({ ...ended, status: summary.proven, because: "", summary });
   };
 
-  for (let leftMs = forMs; ; ) {
+  for (let elapsedMs = 0; ; ) {
     if (records.length > 5000) throw new Error("the sweep does not end");
 
-    const running: { job: Job; tookMs: number }[] = [];
-    while (running.length < places) {
-      const state = { shares, records, running, others: running.length, leftMs, subject: null };
-      const job = chooseSweepJob(settings, state);
+    const jobs: Job[] = [];
+    while (jobs.length < places) {
+      const others = jobs.map(describeCluster);
+      const state = { records, asking: null, others, elapsedMs, startMs: 0, hasViolation: false };
+      const job = policy.next(state);
       if (job === null) break;
-      running.push({ job, tookMs: 0 });
+      jobs.push(job);
     }
-    if (running.length === 0) return records;
+    if (jobs.length === 0) return records;
 
-    const before = [...records];
-    for (const { job } of running) {
-      const setting = settings[Number.parseInt(job.share)]!;
-      run(job, listOpenChecks(setting, before));
-    }
+    const tests = jobs.map((job, number) => job.drawTest(number).resolved.test);
+    for (const [i, job] of jobs.entries()) run(job.label, tests[i]!.expectedChecks);
     // Only walks use up the time.
-    const isWhole = "draw" in shares.find(({ name }) => name === running[0]!.job.share)!;
-    if (!isWhole) leftMs = Math.max(0, leftMs - WALK_MS);
+    if (jobs[0]!.drawTrial !== undefined) elapsedMs += WALK_MS;
   }
 }
 
+const describeCluster = ({ label, subject, group }: Job, number: number): ClusterState => ({
+  number,
+  subject,
+  group,
+  job: label,
+  tookMs: 0,
+  isStarting: true,
+  isParked: false,
+  hasNoPlace: false,
+});
+
 /** What the walks that take nodes away find. They end at the first outage that blocks a write. */
-function tryOutages({ share }: Job, { survives = 1, needs }: Store, nodes: readonly string[]) {
+function tryOutages({ share }: JobLabel, { survives = 1, needs }: Store, nodes: readonly string[]) {
   const order = nodes.toReversed();
   let groups: string[][] = [];
   if (share.endsWith(SHARES.oneDown)) groups = order.map((node) => [node]);
@@ -145,7 +156,7 @@ function tryOutages({ share }: Job, { survives = 1, needs }: Store, nodes: reado
   return end < 0 ? services : services.slice(0, end + 1);
 }
 
-function summarize(job: Job, store: Store, expected: readonly CheckName[]): RunSummary {
+function summarize(job: JobLabel, store: Store, expected: readonly CheckName[]): RunSummary {
   const { ms = 1, stale = 0, violates = [], undecided = [] } = store;
   const isCalm = job.share.endsWith(SHARES.figures);
   const violated = [

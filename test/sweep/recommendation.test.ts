@@ -327,7 +327,7 @@ test("after the time of the search, a refuted setting only shows what it survive
   const planned = await plan({ ...QUORUM, writeQuorum: "1,2" });
   const records = play(planned, [STALE, {}], { forMs: 0 });
   const ofRefuted = records.flatMap((one) =>
-    one.kind === "trial" && one.setting === 0 ? one.share : [],
+    one.kind === "trial" && one.group === 0 ? one.share : [],
   );
   expect(ofRefuted).toEqual(
     [SHARES.figures, SHARES.oneDown, SHARES.moreDown].map((name) => `0: ${name}`),

@@ -72,7 +72,7 @@ test("a setting is valid exactly if its store is, and invalid only if its store 
 test("the row of a setting depends on its own records only", () => {
   forAllSweeps((_, records) => {
     for (const [i, row] of report(sweep, records).settings.entries()) {
-      const own = records.filter(({ setting }) => setting === i);
+      const own = records.filter(({ group }) => group === i);
       expect(report(sweep, own).settings[i]).toEqual(row);
     }
   });
@@ -138,7 +138,7 @@ test("a candidate gets the most walks, and a setting with nothing left to violat
   const drawn = [{ violates: CHECKS }, { violates: ["durable" as const] }, {}];
   const trials = listTrialRecords(play(sweep, drawn, { places: 2, forMs: 60 * WALK_MS }));
   const [none, refuted, candidate] = drawn.map(
-    (_, i) => trials.filter(({ setting }) => setting === i).length,
+    (_, i) => trials.filter(({ group }) => group === i).length,
   );
   expect(candidate).toBeGreaterThan(3 * refuted!);
   expect(refuted).toBeGreaterThan(none!);

@@ -1,0 +1,105 @@
+/** Tells the records of a search as one run. They may be those of one process, or of many parts. */
+
+import type { Remark } from "../../checker/run/run-record.js";
+import type { Validity } from "../../checker/verdict.js";
+import type { ResolvedTest } from "../core/resolved-test.js";
+import { UNCOUNTED_MESSAGES } from "../core/trial.js";
+import { type ClusterRecord, listClusterRecords, type SearchRecord } from "../search/records.js";
+import { type JoinedClusters, joinClusters, joinReasons } from "../search/summary.js";
+import { judgeSearch, type SearchShare, type SearchVerdict } from "./evidence.js";
+
+/** What a search is to show, as plain data. The file of results has it, so a merge needs no suite. */
+export interface SearchScope {
+  readonly shares: readonly SearchShare[];
+  /** What even a pass does not cover. */
+  readonly untested: readonly Remark[];
+  /** Set if the search cannot pass, because it lacks a fault that the definition names. */
+  readonly untestedPromise?: SearchVerdict["missing"];
+}
+
+export interface Conclusion extends JoinedClusters {
+  readonly status: Validity;
+  readonly because: string;
+}
+
+export function describeScope(
+  resolved: ResolvedTest,
+  shares: readonly SearchShare[],
+  untested: readonly Remark[],
+): SearchScope {
+  // Walks would cut between two messages, if the network could count them.
+  const isUncounted =
+    resolved.test.nodes.length > 1 && !resolved.database.support.faults.countsMessages;
+  return {
+    shares: shares.map(({ name, subject, share, effects, count }) => ({
+      name,
+      subject,
+      share,
+      effects,
+      // JSON has no infinity.
+      count: count && Math.min(count, Number.MAX_SAFE_INTEGER),
+    })),
+    untested: isUncounted ? [...untested, UNCOUNTED_MESSAGES] : untested,
+    untestedPromise: findUntestedPromise(resolved),
+  };
+}
+
+/** Whether one of the clusters on which the verdict rests has run, so that there is something to tell. */
+export const canConclude = (scope: SearchScope, records: readonly SearchRecord[]): boolean =>
+  listDeciding(judgeSearch(scope.shares, records), records).some(({ summary }) => summary);
+
+/**
+ * Judges the records of a search whose clusters have all ended.
+ * @throws Error with the reason why they failed, unless `canConclude`
+ */
+export function concludeSearch(scope: SearchScope, records: readonly SearchRecord[]): Conclusion {
+  const verdict = judgeSearch(scope.shares, records);
+  const clusters = listClustersInOrder(records);
+  const deciding = listDeciding(verdict, records);
+  const because = joinReasons(deciding);
+  if (!deciding.some(({ summary }) => summary)) {
+    throw new Error(because || (clusters.at(-1)?.because ?? verdict.missing?.because));
+  }
+
+  const joined = joinClusters(clusters, deciding);
+  const missing = verdict.status === "valid" ? scope.untestedPromise : verdict.missing;
+  if (missing !== undefined) {
+    const { nextStep, because: reason } = missing;
+    const outline = { ...joined.outline, title: "neither passed nor failed", reason, nextStep };
+    const unknown = { status: "unknown", verdict: "unknown", because: reason } as const;
+    return { ...joined, ...unknown, outline: { ...outline, untested: [] } };
+  }
+
+  const remarks = verdict.status === "valid" ? [...scope.untested, ...verdict.untested] : [];
+  const untested = [
+    ...joined.outline.untested,
+    ...remarks.map((one) => ({ ...one, what: [one.what] })),
+  ];
+  return { ...joined, status: verdict.status, because, outline: { ...joined.outline, untested } };
+}
+
+const listClustersInOrder = (records: readonly SearchRecord[]): readonly ClusterRecord[] =>
+  listClusterRecords(records).toSorted((a, b) => a.cluster - b.cluster);
+
+/** If only evidence is missing, all clusters with a verdict say what was tested. */
+const listDeciding = (
+  { missing, deciding }: SearchVerdict,
+  records: readonly SearchRecord[],
+): readonly ClusterRecord[] =>
+  listClustersInOrder(records).filter((one) =>
+    missing ? one.status !== "unknown" : deciding.includes(one),
+  );
+
+/** A whole search must have each fault that the user's definition says the database survives. */
+export function findUntestedPromise({ test, database }: ResolvedTest): SearchVerdict["missing"] {
+  const { omitted = [], trials = [] } = test.nemesis;
+  const untested = omitted.find(({ what }) =>
+    database.tolerance.survives?.some((one) => one === what),
+  );
+  if (untested === undefined || test.database.isBuiltIn || !trials.includes("all")) {
+    return undefined;
+  }
+
+  const because = `The definition lists ${untested.what} under \`survives\`, but that was not tested: ${untested.why}.`;
+  return { because, nextStep: "a-fault-had-no-effect" };
+}

@@ -1,0 +1,136 @@
+/**
+ * What a command wants from the search. The search runs jobs and keeps records. The gate, a sweep and
+ * the reruns each have a policy, which says what runs next and what the records prove.
+ */
+
+import type { ResolvedTest } from "../core/resolved-test.js";
+import type { PickedTrial } from "../core/trial.js";
+import type { RunControls } from "../harness/run-controls.js";
+import {
+  type JobLabel,
+  listClusterRecords,
+  listTrialRecords,
+  type SearchRecord,
+} from "./records.js";
+
+/** The part of a policy that the search asks while it runs. Both functions are pure. */
+export interface Scheduler {
+  /**
+   * The job for the cluster that asks, or for a new one. A cluster ends if it gets null, or a job
+   * with another subject. The search ends when no cluster runs and a new one would get null.
+   * The search also asks without taking the job.
+   */
+  next(state: SearchState): Job | null;
+  /** Whether a cluster is to be stopped at once. It then proves nothing, unless it has found a violation. */
+  isObsolete(cluster: ClusterState, state: SearchState): boolean;
+}
+
+export interface Policy<Verdict> extends Scheduler {
+  /** What the records prove. It is pure, so the records may come from several processes. */
+  judge(records: readonly SearchRecord[]): Verdict;
+}
+
+/** A piece of work for one cluster. Its parts are drawn only if the job is taken. */
+export interface Job {
+  /** What the records say about it. */
+  readonly label: JobLabel;
+  /** Names its test. A cluster can go on with any job of the same subject. */
+  readonly subject: string;
+  /** What the clusters of one group show says nothing about another. Default: there is only one. */
+  readonly group?: number;
+  /** The test of a cluster that starts for this job, and has this number. */
+  readonly drawTest: (cluster: number) => ClusterTest;
+  /** The trial, with its time limit. Without it, the cluster runs the trials of its test, and ends. */
+  readonly drawTrial?: () => PickedTrial;
+}
+
+/** A test, and how its cluster is run. */
+export interface ClusterTest {
+  readonly resolved: ResolvedTest;
+  readonly controls?: Pick<RunControls, "command" | "failFast" | "measured" | "messages">;
+}
+
+/** A cluster that starts, works or ends. */
+export interface ClusterState {
+  readonly number: number;
+  readonly subject: string;
+  readonly group?: number;
+  /** The job that it runs, or starts for. Null if it is about to end. */
+  readonly job: JobLabel | null;
+  /** For how long it has had that job. */
+  readonly tookMs: number;
+  /** Whether it has not begun any job yet. */
+  readonly isStarting: boolean;
+  /** Whether it only waits for the database. */
+  readonly isParked: boolean;
+  /** Whether another cluster has taken its place meanwhile. */
+  readonly hasNoPlace: boolean;
+}
+
+export interface SearchState {
+  readonly records: readonly SearchRecord[];
+  /** The cluster that asks for a job, or null if the job is for a new one. */
+  readonly asking: ClusterState | null;
+  /** All other clusters. */
+  readonly others: readonly ClusterState[];
+  /** For how long the search has run, in all its processes. */
+  readonly elapsedMs: number;
+  /** How long the latest cluster took until its first trial. */
+  readonly startMs: number;
+  /** Whether a violation is proven. Its cluster may not have ended yet. */
+  readonly hasViolation: boolean;
+}
+
+/** How far a search has got. */
+export interface SearchProgress {
+  readonly trials: number;
+  readonly clusters: number;
+  /** How many of those only wait for the database. */
+  readonly parked: number;
+  /** For how much longer the clusters draw trials. */
+  readonly leftMs: number;
+  /** What a pass still lacks. */
+  readonly missing: readonly string[];
+}
+
+/** The part of the progress that is the same for all policies. The search is to end after `forMs`. */
+export const countProgress = (
+  state: SearchState,
+  forMs: number,
+): Omit<SearchProgress, "missing"> => ({
+  trials: listTrialRecords(state.records).length,
+  clusters: state.others.length,
+  parked: state.others.filter(({ isParked }) => isParked).length,
+  leftMs: findTimeLeft(state, forMs),
+});
+
+/** The time until the search has run for `forMs`. It is 0 from then on. */
+export const findTimeLeft = ({ elapsedMs }: SearchState, forMs: number): number =>
+  Math.max(0, Math.floor(forMs - elapsedMs));
+
+/**
+ * For how long a trial could run that is given out now. A new cluster must have time to start, and as
+ * much again to be worth that.
+ */
+export const findTrialTime = (state: SearchState, forMs: number): number =>
+  findTimeLeft(state, forMs) - (state.asking === null ? 2 * state.startMs : 0);
+
+/**
+ * How many clusters may run at once. One that ends before its first trial may have been disturbed by
+ * its neighbours, or the store may be unable to run twice, so half as many go on. None does if it was
+ * alone, or if the definition is wrong, which a single trial anywhere disproves.
+ */
+export function countRoom(records: readonly SearchRecord[]): number {
+  const trials = listTrialRecords(records);
+  const limits = listClusterRecords(records)
+    .filter(
+      ({ status, cluster }) =>
+        status === "unknown" && !trials.some((one) => one.cluster === cluster),
+    )
+    // Once other clusters have worked, a drawn test has failed for its own settings.
+    .filter(({ whole }) => whole === undefined || trials.length === 0)
+    .map(({ isMistake, neighbours }) =>
+      isMistake && trials.length === 0 ? 0 : Math.ceil(neighbours / 2),
+    );
+  return Math.min(...limits);
+}
