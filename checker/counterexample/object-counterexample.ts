@@ -76,8 +76,8 @@ export function explainObject(finding: KeyViolation): Counterexample {
   const shown = chosen === null ? operations : operationsAt(chosen, chosen.shown);
   const knownReason = beginsLater ? null : findKnownPattern(model, shown);
   const reason = knownReason ?? (chosen === null ? tooMany(shown) : explainCut(model, chosen));
-  const isWhole = !beginsLater && shown.length === operations.length;
-  const causes = isWhole ? [] : findCauses(finding, shown);
+  const showsAllOperations = !beginsLater && shown.length === operations.length;
+  const causes = showsAllOperations ? [] : findCauses(finding, shown);
   const isExcerpt =
     model.elements !== undefined && causes.length + shown.length < operations.length;
 

@@ -21,7 +21,7 @@ export function findsOrder(columns: RegisterNumbers): boolean {
   if (completed === null) return false;
 
   linkEvents(columns, markRelevant(columns), completed, buffers);
-  return new Attempt(columns, completed, buffers).succeeds();
+  return new DepthFirstSearch(columns, completed, buffers).succeeds();
 }
 
 const createBuffers = (n: number) => ({
@@ -94,7 +94,7 @@ function linkEvents(
  * One depth-first search over the ring of `linkEvents`. The events of an operation are removed when
  * it is placed, and inserted again when that is undone.
  */
-class Attempt {
+class DepthFirstSearch {
   readonly #from: Int32Array;
   readonly #to: Int32Array;
   readonly #end: Float64Array;

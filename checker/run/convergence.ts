@@ -122,9 +122,9 @@ export function checkConvergence(
   // This file finds the lost writes of registers. For other objects, the run recorded a shortfall.
   const count = foundAt.size + sumBy(waits, ({ shortfall }) => shortfall?.lost ?? 0);
   // While replicas differ, a write that only one of them has kept may be lost to the clients.
-  const isWhole =
+  const isShortfallFinal =
     finalWait?.shortfall !== undefined && (finalWait.outcome === "agreed" || last.details.agreed);
-  const isMeasured = count > 0 || last.lostWrites !== undefined || isWhole;
+  const isMeasured = count > 0 || last.lostWrites !== undefined || isShortfallFinal;
   const lost = new Map(
     verdicts.flatMap(({ details }) => details.lost).map((write) => [write.invoked, write]),
   );

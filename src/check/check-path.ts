@@ -103,8 +103,8 @@ async function readFileWithPolls(
   for (const file of stored.otherFiles) {
     const read = await readHistoryFile(file, options);
     // A file that was cut short may lack just the poll that shows a loss.
-    const isWhole = read.ok && read.history.events === first.history.events;
-    if (!isWhole || hasPollsWithoutMessages(read.history)) continue;
+    const hasAllEvents = read.ok && read.history.events === first.history.events;
+    if (!hasAllEvents || hasPollsWithoutMessages(read.history)) continue;
 
     const note = `found ${file}, and used it because ${basename(stored.file)} does not say what some polls returned`;
     return { ...read, notes: [note, ...read.notes], test: first.test };

@@ -15,7 +15,7 @@ type ChosenChecks = Pick<
 > &
   Pick<WorkloadInfo, "check">;
 
-interface Subject {
+interface ExpectationInput {
   readonly database: Pick<ConfiguredDatabase, "info" | "promises" | "support">;
   readonly workload: Workload;
   /** The kinds of faults of the test. */
@@ -27,11 +27,11 @@ interface Subject {
  * user states nothing. What is wrong is added to `problems`.
  */
 export function chooseExpectedChecks(
-  subject: Subject,
+  input: ExpectationInput,
   expect: readonly string[] | undefined,
   problems: string[],
 ): ChosenChecks {
-  const { database, workload } = subject;
+  const { database, workload } = input;
   const { promises } = database;
   const checker = workload.check === undefined ? null : checkerForWorkload(workload.check.name);
   const isRanked = checker === "isolation" && promises.transactions !== null;
@@ -55,8 +55,8 @@ export function chooseExpectedChecks(
     return { check, expectedChecks: [checker ?? "linearizable", ...promises.always], ...limited };
   }
 
-  if (expect === undefined) return expectPromises(subject, check);
-  problems.push(...findExpectProblems(subject, expectedChecks, models));
+  if (expect === undefined) return expectPromises(input, check);
+  problems.push(...findExpectProblems(input, expectedChecks, models));
   return {
     check: check && models.length > 0 ? { ...check, consistency: models } : check,
     expectedChecks,
@@ -68,7 +68,7 @@ export function chooseExpectedChecks(
  * The expectations of a test whose user states none: what the database promises for this workload.
  */
 function expectPromises(
-  { database: { promises, support }, workload, faults }: Subject,
+  { database: { promises, support }, workload, faults }: ExpectationInput,
   check: ChosenChecks["check"],
 ): ChosenChecks {
   const isExcepted = check !== null && promises.except?.includes(check.name) === true;
@@ -139,7 +139,7 @@ const MEANINGS: { readonly [checkName in CheckName]?: string } = {
 
 /** Why the expected checks and models cannot be checked with this workload and database. */
 function findExpectProblems(
-  { database: { info, support }, workload }: Subject,
+  { database: { info, support }, workload }: ExpectationInput,
   expectedChecks: readonly CheckName[],
   models: readonly string[],
 ): readonly string[] {

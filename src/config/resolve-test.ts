@@ -93,12 +93,12 @@ export function resolveOnCluster(
 
   // A test that names trials but no faults gets the faults of the whole plan.
   const given = loaded.options;
-  const isWholePlan =
+  const namesOnlyTrials =
     (given["nemesis"] ?? given["faults"]) === undefined && given["trials"] !== undefined;
   // That plan writes unique values, because weaker models than linearizability often stay undecided
   // if values repeat.
   const usualWorkload =
-    isWholePlan && database.workloads === undefined ? "unique-register" : "register";
+    namesOnlyTrials && database.workloads === undefined ? "unique-register" : "register";
 
   const {
     seed = freshSeed,
@@ -120,9 +120,9 @@ export function resolveOnCluster(
   };
 
   let faults: FaultChoice = { options: given };
-  if (isWholePlan || given["nemesis"]?.toString() === "all") {
+  if (namesOnlyTrials || given["nemesis"]?.toString() === "all") {
     if (chosen === null) return { ok: false, problems };
-    const choose = isWholePlan ? chooseFaultsOfPlan : chooseAllFaults;
+    const choose = namesOnlyTrials ? chooseFaultsOfPlan : chooseAllFaults;
     faults = choose({ test: cluster, database, workload: chosen, loaded }, problems);
     cluster.timeLimitMs = faults.timeLimitMs ?? timeLimitMs;
   }

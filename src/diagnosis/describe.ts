@@ -33,10 +33,10 @@ export const describeNemesis = (config: RunConfig): string => {
 };
 
 /** What a verdict is about. */
-export type Subject = Readonly<z.output<typeof subjectSchema>>;
+export type TestedSystem = Readonly<z.output<typeof subjectSchema>>;
 
 /** Says what was tested, and what was expected of it. */
-export function describeSubject(config: TestSpec, verdict: RunVerdict | null = null): Subject {
+export function describeSubject(config: TestSpec, verdict: RunVerdict | null = null): TestedSystem {
   const { database, nodes, workload, expectedChecks, limits = [], checkers = [] } = config;
   const models = workload.check?.consistency ?? [];
   const named = expectedChecks.flatMap((checkName) =>
@@ -59,7 +59,7 @@ export function describeSubject(config: TestSpec, verdict: RunVerdict | null = n
 }
 
 /** Names the database and its size, as in `etcd 3.4.23, 3 nodes`. */
-export function formatSubject({ database, version, nodes, simulated }: Subject): string {
+export function formatSubject({ database, version, nodes, simulated }: TestedSystem): string {
   const name = version === null ? database : `${database} ${version}`;
   return `${name}, ${formatCount(nodes, "node")}${simulated ? ", simulated" : ""}`;
 }

@@ -13,7 +13,7 @@ import type { RunVerdict } from "../../checker/judge.js";
 import { messageSchema, type RecordedMessage } from "../core/message.js";
 import type { ParseResult, RunConfig } from "../core/test-spec.js";
 import type { Trial } from "../core/trial.js";
-import type { Subject } from "../diagnosis/describe.js";
+import type { TestedSystem } from "../diagnosis/describe.js";
 import { checkerName, validity } from "../diagnosis/result-schemas.js";
 import type { Scorecard } from "../diagnosis/scorecard.js";
 import { type Trace, traceSchema } from "../diagnosis/trace.js";
@@ -43,7 +43,7 @@ const fingerprint = z.object({
 /** The content of `verdict.json`. */
 export interface StoredVerdict extends RunVerdict {
   /** What was tested. Absent in files of earlier versions. */
-  readonly subject?: Subject;
+  readonly subject?: TestedSystem;
   /** The history that was checked. Absent in files of earlier versions. */
   readonly history?: Readonly<z.output<typeof fingerprint>>;
   /** The distinct defects, the most harmful first. Absent in files of earlier versions. */

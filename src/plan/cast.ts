@@ -28,7 +28,7 @@ export interface PlanInput {
 }
 
 /** A node or a role, and the words for it in the name of a trial, such as "one follower". */
-export interface Subject {
+export interface NamedNode {
   readonly node: string;
   readonly name: string;
 }
@@ -45,7 +45,7 @@ export interface Cast {
    * The nodes whose faults show what a fault of any node does: a leader and a follower, or else
    * a few nodes, beginning with those on which keys depend.
    */
-  readonly subjects: readonly Subject[];
+  readonly subjects: readonly NamedNode[];
   /** Whether the cluster goes on without its leader. Undefined: not stated or measured yet. */
   readonly failover: Failover | undefined;
   /** How long a fault lasts so that the timeouts of the cluster expire. */

@@ -27,11 +27,11 @@ import {
   isReplaceable,
   listLinks,
   listOthers,
+  type NamedNode,
   NO_LOAD,
   type PlanInput,
   REVERT_ALL,
   revert,
-  type Subject,
   slowLinks,
   USUAL_LOAD,
   wait,
@@ -70,7 +70,7 @@ const BUSY: readonly Instruction[] = [
 
 /** One trial for each subject, whose name takes the place of NODE in the `title`. */
 const forEach = (
-  subjects: readonly Subject[],
+  subjects: readonly NamedNode[],
   title: string,
   listInstructions: (node: string) => readonly Instruction[],
   aims?: readonly SituationId[],

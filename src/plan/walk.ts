@@ -436,8 +436,8 @@ function listInstructions(
       changeTo(faults, injectAfterWrite);
     } else {
       // A power failure drops only the latest writes, so a whole cluster acknowledges one just before.
-      const isWhole = step.way === "up" || who.length === nodes.length;
-      const cutsPower = restart !== null && step.restartAs === "power failure" && isWhole;
+      const hitsAllNodes = step.way === "up" || who.length === nodes.length;
+      const cutsPower = restart !== null && step.restartAs === "power failure" && hitsAllNodes;
       const leader = step.way === "up" ? undefined : away[0];
       const slowSyncs = step.hasSlowSyncs ? [slowDisk(leader ? present : nodes, "fsync")] : [];
       if (cutsPower || step.hasSlowSyncs) {

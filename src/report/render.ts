@@ -2,7 +2,7 @@
 
 import { formatCount } from "../../checker/base/text.js";
 import { measurePerformance } from "../../checker/run/performance.js";
-import { describeSubject, type Subject } from "../diagnosis/describe.js";
+import { describeSubject, type TestedSystem } from "../diagnosis/describe.js";
 import { truncate } from "../diagnosis/format.js";
 import { type Score, scoreVerdict } from "../diagnosis/scorecard.js";
 import { type Html, html } from "./chart/html.js";
@@ -102,7 +102,7 @@ const renderFirstExample = (payload: Payload, [title, note]: readonly [string, s
 <div id="picture">${renderExample(payload, 0, PICTURE_WIDTH)}</div>
 </section>`;
 
-const renderSubject = ({ database, version, nodes, simulated, settings }: Subject): Html =>
+const renderSubject = ({ database, version, nodes, simulated, settings }: TestedSystem): Html =>
   html`<p id="subject"><b>${database}${version === null ? "" : ` ${version}`}</b> ${[formatCount(nodes, "node"), ...(simulated ? ["simulated"] : []), ...settings].join(" · ")}</p>`;
 
 /** The legend of the timeline. It has only the states that some node had. */

@@ -121,7 +121,7 @@ async function askForSuccessor(run: Run): Promise<string | undefined> {
 }
 
 /** One request for a key through a node. Its time counts from the beginning of the outage. */
-interface Attempt {
+interface KeyProbe {
   readonly key: string;
   readonly asked: string;
   readonly sentMs: number;
@@ -136,9 +136,9 @@ class KeyProbes {
   readonly #run: Run;
   readonly #kind: OperationKind;
   readonly #fromMs: number;
-  readonly #served = new Map<string, { readonly by: Attempt; readonly result: ServedKey }>();
-  readonly #failed: Attempt[] = [];
-  readonly #unanswered = new Set<Attempt>();
+  readonly #served = new Map<string, { readonly by: KeyProbe; readonly result: ServedKey }>();
+  readonly #failed: KeyProbe[] = [];
+  readonly #unanswered = new Set<KeyProbe>();
   readonly #errors: unknown[] = [];
   #turn = 0;
   #open = 0;
@@ -222,7 +222,7 @@ class KeyProbes {
 
         // The one node that accepts writes may come last, and its turn must not depend on the machine's speed.
         const next = nodes[(place + 1) % nodes.length]!;
-        const isTried = (one: Attempt): boolean => one.key === key && one.asked === next;
+        const isTried = (one: KeyProbe): boolean => one.key === key && one.asked === next;
         if (this.isEnding && [...this.#failed, ...this.#unanswered].some(isTried)) break;
       }
     } catch (error) {

@@ -126,14 +126,14 @@ class StateReader {
 
   /**
    * Reads those of `keys` and `probes` whose values are not known yet, and records the state of
-   * `keys` in the history as a dump by `process`. With `isWhole`, the other keys of a dump count
+   * `keys` in the history as a dump by `process`. With `countsOtherKeys`, the other keys of a dump count
    * too. Resolves with whether the state has changed since the previous call.
    */
   async read(
     keys: readonly string[],
     probes: readonly string[],
     process: number,
-    isWhole: boolean,
+    countsOtherKeys: boolean,
   ): Promise<boolean> {
     const { history } = this.#run;
     const op = { process, f: DUMP, key: null, value: null, time: 0 };
@@ -154,7 +154,7 @@ class StateReader {
     for (const [key] of held) if (key.startsWith(PROBE_PREFIX)) this.probes.add(key);
     const wanted = new Set(keys);
     this.state = new Map(
-      held.filter(([key]) => (isWhole ? !key.startsWith(PROBE_PREFIX) : wanted.has(key))),
+      held.filter(([key]) => (countsOtherKeys ? !key.startsWith(PROBE_PREFIX) : wanted.has(key))),
     );
     history.complete(op, { type: "ok", value: Object.fromEntries(this.state), node: this.node });
 

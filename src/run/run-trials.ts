@@ -358,8 +358,8 @@ async function noteFailover(
   const isConfirmed = trial.hasRoles
     ? owners.length > 0 || (outages.length > 0 && !baseline.canProbeKeys)
     : new Set(outages.flatMap(({ nodes }) => nodes)).size === run.test.nodes.length;
-  const isWhole = isConfirmed && !run.signal.aborted && !run.tracker.hasFailed;
-  if (!trial.measuresFailover || !(stuck || isWhole)) return undefined;
+  const isReliable = isConfirmed && !run.signal.aborted && !run.tracker.hasFailed;
+  if (!trial.measuresFailover || !(stuck || isReliable)) return undefined;
 
   observer.measured({ failover });
   return failover;

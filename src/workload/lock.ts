@@ -213,7 +213,7 @@ export function planLease(
 }
 
 /** A thread's latest attempt to get a lock. */
-interface Attempt {
+interface LockCycle {
   readonly key: string;
   readonly owner: number;
   readonly next: "acquire" | "read" | "release";
@@ -228,7 +228,7 @@ const lockOps = (
   concurrency: number,
   acquire: (key: string, owner: number) => Op,
 ): Generator =>
-  generateObservingOps<readonly Attempt[]>({
+  generateObservingOps<readonly LockCycle[]>({
     seed,
     state: Array.from({ length: concurrency }, () => ({ key: "", owner: 0, next: "acquire" })),
     op(n, random, thread, attempts) {

@@ -51,8 +51,10 @@ function* auditCompleteness(
   }
 
   const requests = truth.requests.filter(({ from, f }) => proof.includes(from) && f !== "dump");
-  const isWhole = requests.every(({ from }) => events.some(({ operation }) => operation === from));
-  yield state("story: whole proof", isWhole, { stepTexts, proof });
+  const hasAllRequests = requests.every(({ from }) =>
+    events.some(({ operation }) => operation === from),
+  );
+  yield state("story: whole proof", hasAllRequests, { stepTexts, proof });
 }
 
 /** A named fault had begun by its step, and did to the nodes what is said. */

@@ -21,7 +21,7 @@ const AGE = 40;
 
 /**
  * `request` returns [f, argument, key of a row]. `step` returns [state, answer], or null if the
- * operation fails. Objects with `isWhole` have all keys in one state. Those with `isOwn` are given
+ * operation fails. Objects with `hasOneState` have all keys in one state. Those with `isOwn` are given
  * to kvtest as a model of the user.
  */
 const MODELS = {
@@ -65,7 +65,7 @@ const MODELS = {
     step: (sum, f, argument) => (f === "add" ? [sum + argument, argument] : [sum, sum]),
   },
   scan: {
-    isWhole: true,
+    hasOneState: true,
     init: {},
     request({ pick, below, value, keys }) {
       const name = (number) => `k${`${number}`.padStart(3, "0")}`;
@@ -97,7 +97,7 @@ const MODELS = {
     },
   },
   transactions: {
-    isWhole: true,
+    hasOneState: true,
     init: {},
     request: ({ pick, below, value, keys }) => [
       "txn",
@@ -119,7 +119,7 @@ const MODELS = {
   },
   // A revision and eight keys, as in etcd. Every answer has the revision.
   revisions: {
-    isWhole: true,
+    hasOneState: true,
     isOwn: true,
     init: [0, 0, 0, 0, 0, 0, 0, 0, 0],
     request: ({ pick, below, value }) =>
@@ -135,7 +135,7 @@ const MODELS = {
     },
   },
   bank: {
-    isWhole: true,
+    hasOneState: true,
     isOwn: true,
     init: [20, 20, 20, 20, 20, 20, 20, 20],
     request({ pick, below }) {
@@ -203,7 +203,7 @@ function generate(shape, violation) {
   const draws = createDraws(shape.seed);
   let written = 0;
   const value = () => (shape.values === "distinct" ? ++written : 1 + draws.below(shape.values));
-  const objects = Array.from({ length: model.isWhole ? 1 : shape.keys }, () => [model.init]);
+  const objects = Array.from({ length: model.hasOneState ? 1 : shape.keys }, () => [model.init]);
   const clients = Array.from({ length: shape.clients }, (_, process) => ({ process, op: null }));
   const lines = [];
   const record = ({ process, op: { f, key } }, type, content) =>
@@ -241,7 +241,12 @@ function generate(shape, violation) {
         { ...draws, value, keys: shape.keys },
         objects[object].at(-1),
       );
-      client.op = { states: objects[object], f, argument, key: model.isWhole ? row : `k${object}` };
+      client.op = {
+        states: objects[object],
+        f,
+        argument,
+        key: model.hasOneState ? row : `k${object}`,
+      };
       record(client, "invoke", argument);
       begun++;
     } else if (op.outcome === undefined) op.outcome = execute(op);

@@ -47,7 +47,7 @@ type Reaction = string | fake.FakeServer | typeof RESET | typeof SILENCE;
  */
 type Row = readonly [situation: string, request: string, reaction: Reaction, outcome: string];
 
-interface Subject {
+interface ClientCase {
   readonly name: string;
   readonly open: (at: Endpoint) => DatabaseClient;
   readonly server: fake.FakeServer;
@@ -116,7 +116,7 @@ const natsError = (code: number) =>
   fake.natsReply({ error: { code: 400, err_code: code, description: "no" } });
 const NOT_SUCCEEDED = fake.httpReply(200, "{}");
 
-const SUBJECTS: readonly Subject[] = [
+const SUBJECTS: readonly ClientCase[] = [
   {
     ...HTTP,
     name: "an HTTP write",
@@ -365,7 +365,7 @@ async function listen(answer: (socket: Socket, request: string) => string): Prom
 
 /** As in a run, the client is closed when the timeout expires. */
 async function findOutcome(
-  { open, operation }: Subject,
+  { open, operation }: ClientCase,
   port: number,
   { signal }: AbortController,
 ): Promise<string> {

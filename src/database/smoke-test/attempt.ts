@@ -35,7 +35,7 @@ export interface Request {
 
 export const ask = (f: Request["f"], of: Entry, node = of.writer): Request => ({ f, of, node });
 
-export interface Attempt extends Request {
+export interface SentRequest extends Request {
   /** What was read for the key, or null. Undefined if the operation failed. */
   readonly value: Json | undefined;
   readonly error: unknown;
@@ -47,35 +47,35 @@ export interface Attempt extends Request {
   readonly lines: readonly string[];
 }
 
-export type Attempts = readonly Attempt[];
+export type SentRequests = readonly SentRequest[];
 
 /** These statuses do not change when the cluster has settled. */
 const FINAL_STATUSES = [401, 404, 405, 411, 415, 422, 501];
 
-export const hasSucceeded = ({ value }: Attempt) => value !== undefined;
+export const hasSucceeded = ({ value }: SentRequest) => value !== undefined;
 
-export const isAbsent = ({ value }: Attempt) => value === null;
+export const isAbsent = ({ value }: SentRequest) => value === null;
 
 /** Whether the read returned the value that was written. */
-export const shows = ({ value, of }: Attempt) => value === of.value;
+export const shows = ({ value, of }: SentRequest) => value === of.value;
 
 /** Whether the read of a list returned the element that was appended. */
-export const showsElement = ({ value = null, of }: Attempt) =>
+export const showsElement = ({ value = null, of }: SentRequest) =>
   isArray(value) && value.includes(of.value);
 
 /** Whether the node has understood the request and refused it. */
-export const isRefused = ({ value, reply }: Attempt) =>
+export const isRefused = ({ value, reply }: SentRequest) =>
   value === undefined && reply !== null && reply.status < 500;
 
 /** Whether the node has either done or refused the request. */
-export const isAnswered = (attempt: Attempt) => hasSucceeded(attempt) || isRefused(attempt);
+export const isAnswered = (attempt: SentRequest) => hasSucceeded(attempt) || isRefused(attempt);
 
 /** Whether the request has failed in a way that waiting does not cure. */
-export const isFinal = ({ value, reply }: Attempt) =>
+export const isFinal = ({ value, reply }: SentRequest) =>
   value === undefined && FINAL_STATUSES.includes(reply?.status ?? 0);
 
 /** Whether a node says, by the status or words of a failure, that the request is not its job. */
-export function isNotItsJob(attempt: Attempt): boolean {
+export function isNotItsJob(attempt: SentRequest): boolean {
   const { f, error, reply } = attempt;
   if (f === "read" && lacksValue(error)) return false;
   const isDefinite = error instanceof DefiniteError && error.error !== "unreachable";
@@ -83,25 +83,25 @@ export function isNotItsJob(attempt: Attempt): boolean {
 }
 
 /** Whether the reply would count as a success if the definition had no rules for it. */
-export const looksOk = ({ reply, of }: Attempt) => reply !== null && isOk({}, reply, of.key);
+export const looksOk = ({ reply, of }: SentRequest) => reply !== null && isOk({}, reply, of.key);
 
 /** Finds the written value in a successful reply, even if the definition does not extract it. */
-export const locateValue = ({ reply, of }: Attempt) =>
+export const locateValue = ({ reply, of }: SentRequest) =>
   reply !== null && isSuccess(reply.status) ? findValue(reply, of.key, of.value) : null;
 
 /** Whether the reply contains the written value, whether or not the definition extracts it. */
-export const hasValue = (read: Attempt) => shows(read) || locateValue(read) !== null;
+export const hasValue = (read: SentRequest) => shows(read) || locateValue(read) !== null;
 
 /** Whether the reply contains the written value, but the definition does not extract it. */
-export const isMisread = (read: Attempt) => hasValue(read) && !shows(read);
+export const isMisread = (read: SentRequest) => hasValue(read) && !shows(read);
 
-export const listNodes = (attempts: Attempts) => [...new Set(attempts.map(({ node }) => node))];
+export const listNodes = (attempts: SentRequests) => [...new Set(attempts.map(({ node }) => node))];
 
 /**
  * Whether any of `others` got the same reply as `own`, apart from its key, its value and its node.
  */
-export function hasSameReply(own: Attempt, others: Attempts): boolean {
-  const generalize = ({ reply, of, node }: Attempt) =>
+export function hasSameReply(own: SentRequest, others: SentRequests): boolean {
+  const generalize = ({ reply, of, node }: SentRequest) =>
     [of.key, JSON.stringify(of.value), node].reduce(
       (text, part) => text.replaceAll(part, ""),
       `${reply?.status} ${reply?.text}`,
@@ -114,7 +114,7 @@ export function hasSameReply(own: Attempt, others: Attempts): boolean {
  * writer that neither sends nor receives values is not listed: it is cut off, which the run must
  * judge. But if no value has reached any other node, all writers are listed.
  */
-export function findSilentWriters(reads: Attempts): readonly string[] {
+export function findSilentWriters(reads: SentRequests): readonly string[] {
   const remote = reads.filter((read) => read.node !== read.of.writer && hasSucceeded(read));
   const arrived = remote.filter(shows);
   const writers = [...new Set(remote.map(({ of }) => of.writer))];

@@ -7,7 +7,14 @@
 
 import { isArray } from "../../../checker/base/json.js";
 import { formatCount } from "../../../checker/base/text.js";
-import { type Attempt, type Attempts, ask, hasSucceeded, listNodes, shows } from "./attempt.js";
+import {
+  ask,
+  hasSucceeded,
+  listNodes,
+  type SentRequest,
+  type SentRequests,
+  shows,
+} from "./attempt.js";
 import type { Mistake } from "./mistake.js";
 import { GRACE_MS, type Sender } from "./sender.js";
 import type { Results, Survey } from "./survey.js";
@@ -35,10 +42,11 @@ export async function findHolders(sender: Sender, survey: Survey): Promise<Resul
     keys.push(...batch);
   }
 
-  const holds = ({ value = null }: Attempt, key: string) => isArray(value) && value.includes(key);
-  const listHolders = (dumps: Attempts) =>
+  const holds = ({ value = null }: SentRequest, key: string) =>
+    isArray(value) && value.includes(key);
+  const listHolders = (dumps: SentRequests) =>
     keys.map((key) => listNodes(dumps.filter((dump) => holds(dump, key))));
-  const isDone = (dump: Attempt) => keys.every((key) => holds(dump, key));
+  const isDone = (dump: SentRequest) => keys.every((key) => holds(dump, key));
   const requests = survey.nodes.map((node) => ({ ...ask("dump", entry, node), listsKeys: true }));
   let dumps = await sender.repeat(requests, { ...briefly, isDone });
 
@@ -49,7 +57,7 @@ export async function findHolders(sender: Sender, survey: Survey): Promise<Resul
   if (dumps.some(isDone) && !haveSameCount(holders)) return [];
 
   const isSpread = new Set(holders.map(String)).size > 1;
-  const isAnyEverywhere = (latest: Attempts) =>
+  const isAnyEverywhere = (latest: SentRequests) =>
     keys.some((key) => latest.every((dump) => holds(dump, key)));
   if (isSpread) dumps = await sender.repeat(dumps, { isDone, isEnough: isAnyEverywhere });
   return dumps.every(hasSucceeded) && !isAnyEverywhere(dumps) ? listHolders(dumps) : [];

@@ -15,8 +15,6 @@ import { DefiniteError } from "../definition.js";
 import { extractValue, isOk, isSuccess, matches, NOT_FOUND } from "../templates/template.js";
 import { isMismatch, lacksValue } from "../templates/template-client.js";
 import {
-  type Attempt,
-  type Attempts,
   findSilentWriters,
   hasSameReply,
   hasSucceeded,
@@ -30,6 +28,8 @@ import {
   listNodes,
   locateValue,
   looksOk,
+  type SentRequest,
+  type SentRequests,
   shows,
 } from "./attempt.js";
 import {
@@ -271,9 +271,9 @@ const RULES: {
   },
 };
 
-const quote = (...attempts: Attempts) => attempts.flatMap(({ lines }) => lines);
+const quote = (...attempts: SentRequests) => attempts.flatMap(({ lines }) => lines);
 
-const warn = (what: string, ...attempts: Attempts): Warning => ({
+const warn = (what: string, ...attempts: SentRequests): Warning => ({
   warning: `smoke test: ${what}: ${quote(...attempts).join("; ")}`,
 });
 
@@ -281,7 +281,7 @@ const warn = (what: string, ...attempts: Attempts): Warning => ({
  * Begins a mistake in the request of an attempt, or in one of its rules, with the attempt as its
  * evidence. A client has only its methods to blame.
  */
-const blame = ({ templates }: Survey, { f, lines }: Attempt, ...rule: string[]) => ({
+const blame = ({ templates }: Survey, { f, lines }: SentRequest, ...rule: string[]) => ({
   field: templates === null ? ["client", f] : [templates.name, f, ...rule],
   evidence: lines,
 });
@@ -300,13 +300,13 @@ const listDistinct = (patterns: readonly Json[]) => [
   ...new Map(patterns.map((pattern) => [JSON.stringify(pattern), pattern])).values(),
 ];
 
-const isConflict = ({ error }: Attempt) =>
+const isConflict = ({ error }: SentRequest) =>
   error instanceof DefiniteError && error.error === "conflict";
 
-const isNotDone = ({ f, reply, of }: Attempt, survey: Survey) =>
+const isNotDone = ({ f, reply, of }: SentRequest, survey: Survey) =>
   reply !== null && matches(survey.rules(f).notDone ?? [], reply, of.key);
 
-function blameWriteNodes({ node, lines }: Attempt, writers: readonly string[], survey: Survey) {
+function blameWriteNodes({ node, lines }: SentRequest, writers: readonly string[], survey: Survey) {
   // A single node that accepts writes may have been elected.
   const isLeader = writers.length === 1 && survey.clientNodes.includes(writers[0]!);
   const correction = isLeader ? "leader" : writers;
@@ -342,7 +342,7 @@ function explainFailedWrites(
 }
 
 /** Explains a write that failed, although its value can be read. */
-function explainStoredFailure(write: Attempt, survey: Survey): Finding {
+function explainStoredFailure(write: SentRequest, survey: Survey): Finding {
   if (!survey.isMisjudged(write)) return warn("a write was stored but not acknowledged", write);
 
   if (survey.templates !== null && looksOk(write)) {
@@ -360,7 +360,7 @@ function explainStoredFailure(write: Attempt, survey: Survey): Finding {
 }
 
 /** Some read must return an acknowledged write, and the replies to both must be listed. */
-function checkReads(reads: Attempts, survey: Survey): Finding {
+function checkReads(reads: SentRequests, survey: Survey): Finding {
   const misread = checkValuePlace(reads, survey);
   if (misread !== null) return misread;
   if (reads.some(shows)) {
@@ -384,7 +384,7 @@ function checkReads(reads: Attempts, survey: Survey): Finding {
 }
 
 /** If a reply has the written value, the read must return it. */
-function checkValuePlace(reads: Attempts, survey: Survey): Finding {
+function checkValuePlace(reads: SentRequests, survey: Survey): Finding {
   const read = reads.find(isMisread);
   if (read === undefined) return null;
 
@@ -417,7 +417,7 @@ function checkValuePlace(reads: Attempts, survey: Survey): Finding {
  * Requires that `ok` lists the replies to requests that are known to have `worked`. Outside of
  * HTTP, "ask the leader" may have the status of a success.
  */
-function requireListed(worked: Attempts, survey: Survey): Finding {
+function requireListed(worked: SentRequests, survey: Survey): Finding {
   const unlisted = worked.filter((attempt) => {
     const { ok } = survey.rules(attempt.f);
     if (ok === undefined) return survey.lacksStatus(attempt);
@@ -444,13 +444,13 @@ function requireListed(worked: Attempts, survey: Survey): Finding {
 }
 
 /** The read of a key that was never written must return null. */
-function checkAbsence(reads: Attempts, survey: Survey): Finding {
+function checkAbsence(reads: SentRequests, survey: Survey): Finding {
   const { templates } = survey;
   const rules = survey.rules("read");
   // Outside of HTTP the defaults are too vague: a follower may answer `found: false` too, or
   // NOT_FOUND for its leader.
   const usesDefaults = templates !== null && (rules.absent ?? rules.absentOrFailed) === undefined;
-  const isVague = ({ reply }: Attempt) =>
+  const isVague = ({ reply }: SentRequest) =>
     usesDefaults && reply?.code !== undefined && (reply.code !== "" || isObject(reply.json));
   const read = reads.find((attempt) => !isAbsent(attempt) || isVague(attempt));
   if (read === undefined) return checkAbsenceIsClear(reads, survey);
@@ -491,7 +491,7 @@ function checkAbsence(reads: Attempts, survey: Survey): Finding {
 }
 
 /** Warns if the reply that counts as absent could also mean a failure. */
-function checkAbsenceIsClear(reads: Attempts, survey: Survey): Finding {
+function checkAbsenceIsClear(reads: SentRequests, survey: Survey): Finding {
   if (survey.rules("read").absentOrFailed !== undefined) {
     return {
       warning:
@@ -524,7 +524,7 @@ function checkHiddenRefusals({ worked, idle }: IdleRequests, survey: Survey): Fi
     evidence: quote(worked[0]!, refused),
   };
   const ifAcknowledged = `if ${node} has acknowledged the ${f}, list both replies in ok, and runs judge the loss`;
-  const withKey = ({ reply, of }: Attempt) => ({ reply: reply!, key: of.key });
+  const withKey = ({ reply, of }: SentRequest) => ({ reply: reply!, key: of.key });
   const ok = listDistinct(
     worked.map((attempt) =>
       describeDifference(withKey(attempt), idle.map(withKey), listValues(survey)),
@@ -580,7 +580,7 @@ function checkList({ before, appends, after }: TriedList, survey: Survey): Findi
   if (unlisted !== null) return unlisted;
 
   // A store that refuses with the status of a success may do the same for lists.
-  const lacksOk = ({ f }: Attempt) =>
+  const lacksOk = ({ f }: SentRequest) =>
     survey.mayHideRefusals(f) && !survey.mayHideRefusals(f === "append" ? "write" : "read");
   const doubtful = [...appends, after].find(lacksOk);
   if (doubtful === undefined) return null;

@@ -10,8 +10,6 @@
 import { canDumpNodes } from "../routing.js";
 import { isMismatch } from "../templates/template-client.js";
 import {
-  type Attempt,
-  type Attempts,
   ask,
   findSilentWriters,
   hasSameReply,
@@ -25,6 +23,8 @@ import {
   listNodes,
   looksOk,
   type Request,
+  type SentRequest,
+  type SentRequests,
   shows,
   showsElement,
 } from "./attempt.js";
@@ -330,7 +330,7 @@ const canTry = ({ operations, overwritten }: Survey, f: string) =>
 const isDeleted = ({ results }: Survey) => results.deletion?.read.value === null;
 
 /** Lists a read of the key of each of the `changes` at every client node. */
-const askEverywhere = ({ clientNodes }: Survey, changes: Attempts) =>
+const askEverywhere = ({ clientNodes }: Survey, changes: SentRequests) =>
   changes.flatMap(({ of }) => clientNodes.map((node) => ask("read", of, node)));
 
 /** Reads a new list, appends two elements to it, and reads it until it has the second. */
@@ -346,7 +346,7 @@ async function tryList(sender: Sender, survey: Survey): Promise<TriedList> {
     appends.push(await sender.retry(ask("append", second), isAnswered));
   }
 
-  const isDone = (read: Attempt) => showsElement(read) || isRefused(read);
+  const isDone = (read: SentRequest) => showsElement(read) || isRefused(read);
   const waitMs = appends.every(hasSucceeded) ? survey.waitMs : 0;
   const after = await sender.retry(ask("readList", second, reader), isDone, waitMs);
   return { before, appends, after };
@@ -412,7 +412,7 @@ async function writeUntilStored(sender: Sender, survey: Survey): Promise<FirstWr
 }
 
 /** Tries the nodes that got none of the `failed` writes, and other forms of the request. */
-async function findAlternative(survey: Survey, failed: Attempts) {
+async function findAlternative(survey: Survey, failed: SentRequests) {
   const { definition } = survey;
   const listAccepting = async (nodes: readonly string[], tried = definition) => {
     const requests = nodes.map((node) => ask("write", survey.entryOf(node, "x")));
@@ -445,13 +445,14 @@ async function findIdle(sender: Sender, survey: Survey, { worked, idle: doubted 
   const { f, node } = worked[0]!;
   // After a compare-and-set or a delete, a node that has had the value no longer returns it.
   const reader = survey.chooseReader(node);
-  const isChanged = (read: Attempt) => read.node === reader && hasSucceeded(read) && !shows(read);
+  const isChanged = (read: SentRequest) =>
+    read.node === reader && hasSucceeded(read) && !shows(read);
   const hasEffect = f === "write" ? shows : isChanged;
 
   const differing = doubted.filter(
     (attempt) => hasSucceeded(attempt) && !hasSameReply(attempt, worked),
   );
-  const listIdle = (reads: Attempts) =>
+  const listIdle = (reads: SentRequests) =>
     differing.filter(({ of }) => !reads.some((read) => read.of === of && hasEffect(read)));
 
   const reads = await sender.repeat(askEverywhere(survey, differing), {
@@ -466,7 +467,7 @@ async function findIdle(sender: Sender, survey: Survey, { worked, idle: doubted 
  * writes needs `ok`, followers may also refuse other changes with the status of a success. A run
  * sends such changes to followers while the leader changes, unless `writeNodes` is a fixed list.
  */
-const mustAskFollowers = (survey: Survey, change?: Attempt) =>
+const mustAskFollowers = (survey: Survey, change?: SentRequest) =>
   change !== undefined &&
   hasSucceeded(change) &&
   survey.mayHideRefusals(change.f) &&
@@ -474,7 +475,7 @@ const mustAskFollowers = (survey: Survey, change?: Attempt) =>
   typeof survey.definition.writeNodes !== "object";
 
 /** Sends each follower a compare-and-set or a delete like the one that `worked` at the leader. */
-async function repeatAtFollowers(sender: Sender, survey: Survey, worked: Attempt) {
+async function repeatAtFollowers(sender: Sender, survey: Survey, worked: SentRequest) {
   // With `redirect`, followers accept writes too.
   const leaders = survey.rules("write").redirect === undefined ? survey.writers : [];
   const followers = survey.clientNodes.filter((node) => !leaders.includes(node));

@@ -18,7 +18,7 @@ import {
 import { findEndpoint, listEndpoints } from "../reachable-cluster.js";
 import { parseReply, TemplateError } from "../templates/template.js";
 import { TLS_ADVICE, TLS_MISTAKE } from "../tls.js";
-import { type Attempt, type Attempts, type Request, shows } from "./attempt.js";
+import { type Request, type SentRequest, type SentRequests, shows } from "./attempt.js";
 import type { Mistake } from "./mistake.js";
 import type { Survey } from "./survey.js";
 
@@ -30,9 +30,9 @@ const REQUEST_TIMEOUT_MS = 10_000;
 const RETRY = { firstMs: 100, factor: 1.3, longestMs: 500 };
 
 interface RepeatLimits {
-  readonly isDone: (attempt: Attempt) => boolean;
+  readonly isDone: (attempt: SentRequest) => boolean;
   /** Whether the attempts suffice to start the grace period. Default: any attempt is done. */
-  readonly isEnough?: (attempts: Attempts) => boolean;
+  readonly isEnough?: (attempts: SentRequests) => boolean;
   /** How long to repeat the requests. Default: as long as an election may take. */
   readonly waitMs?: number;
   /** The grace period: how long to go on after the attempts were enough. Default: 0. */
@@ -68,7 +68,10 @@ export class Sender {
    * attempts were enough. Resolves with the latest attempts. `requests` may hold earlier attempts,
    * which are sent again only if they are not done.
    */
-  async repeat(requests: readonly (Request | Attempt)[], limits: RepeatLimits): Promise<Attempts> {
+  async repeat(
+    requests: readonly (Request | SentRequest)[],
+    limits: RepeatLimits,
+  ): Promise<SentRequests> {
     const { time } = this.#survey.cluster;
     const {
       isDone,
@@ -76,7 +79,7 @@ export class Sender {
       waitMs = this.#survey.waitMs,
       graceMs = 0,
     } = limits;
-    const advance = async (request: Request | Attempt) =>
+    const advance = async (request: Request | SentRequest) =>
       "reply" in request && isDone(request) ? request : this.send(request);
 
     const deadlineMs = time.nowMs() + waitMs;
@@ -99,7 +102,7 @@ export class Sender {
   }
 
   /** Performs one operation, and records what was sent and received. */
-  async send(request: Request): Promise<Attempt> {
+  async send(request: Request): Promise<SentRequest> {
     const survey = this.#survey;
     survey.signal.throwIfAborted();
     const { node } = request;

@@ -15,49 +15,49 @@ import { ReplyForms } from "../reply-forms.js";
 import { findTemplates } from "../templates/protocols.js";
 import type { ReplyRules } from "../templates/template.js";
 import {
-  type Attempt,
-  type Attempts,
   type Entry,
   hasSameReply,
   hasSucceeded,
   listNodes,
   looksOk,
+  type SentRequest,
+  type SentRequests,
   shows,
 } from "./attempt.js";
 
 /** The result of each probe, by its name. `probes.ts` says what the probe sends. */
 export interface Results {
   firstWrites: FirstWrites;
-  missingKey: Attempts;
-  readBack: Attempts;
+  missingKey: SentRequests;
+  readBack: SentRequests;
   secondWrite: Change;
   doubtfulWrites: IdleRequests;
-  otherReads: Attempts;
+  otherReads: SentRequests;
   overwrite: Change & {
     /** Whether a node returned the old value after the write was acknowledged. */
     readonly isStale?: boolean;
     /** If the write has failed: whether the same node then accepted one of a new key. */
     readonly acceptsNewKey?: boolean;
   };
-  dumps: Attempts;
+  dumps: SentRequests;
   /** The nodes that hold each of some keys. Empty if a key is on all, or a request has failed. */
   holders: readonly (readonly string[])[];
   cas: Change;
   casAtFollowers: IdleRequests;
-  wrongCas: Attempt;
+  wrongCas: SentRequest;
   deletion: Required<Change>;
-  secondDeletion: Attempt;
+  secondDeletion: SentRequest;
   deletionAtFollowers: IdleRequests;
-  dumpAfterDeletion: Attempts;
+  dumpAfterDeletion: SentRequests;
   list: TriedList;
   edgeCases: TriedEdgeCases;
-  transactions: Attempts;
+  transactions: SentRequests;
 }
 
 export interface FirstWrites {
   /** The latest write at each node. */
-  readonly writes: Attempts;
-  readonly reads: Attempts;
+  readonly writes: SentRequests;
+  readonly reads: SentRequests;
   /** If all writes failed: the other nodes that accepted one. */
   readonly otherWriters?: readonly string[];
   /** If all writes failed: a change of the request with which one succeeded. */
@@ -66,23 +66,23 @@ export interface FirstWrites {
 
 /** A request that should change a key, and the read that looked for its effect, if one did. */
 interface Change {
-  readonly request: Attempt;
-  readonly read?: Attempt;
+  readonly request: SentRequest;
+  readonly read?: SentRequest;
 }
 
 /** Two appends to a new list, one after the other, with a read before and a read after them. */
 export interface TriedList {
-  readonly before: Attempt;
+  readonly before: SentRequest;
   /** The appends end with the first that has failed. */
-  readonly appends: Attempts;
-  readonly after: Attempt;
+  readonly appends: SentRequests;
+  readonly after: SentRequest;
 }
 
 /** The `idle` requests count as successes, but got other replies than those that `worked`. */
 export interface IdleRequests {
-  readonly worked: Attempts;
+  readonly worked: SentRequests;
   /** No read has seen an effect of these requests. */
-  readonly idle: Attempts;
+  readonly idle: SentRequests;
 }
 
 /**
@@ -140,7 +140,7 @@ export class Survey {
   /** Whether a value was written and read back. */
   hasWorked = false;
   /** A request of a kind that has worked, and that no node answers any more. */
-  hang: Attempt | null = null;
+  hang: SentRequest | null = null;
   /** Called for each request that has had no reply for the grace period. */
   onSlowRequest: (() => void) | null = null;
   /** Aborted when the smoke test is interrupted, or the store has failed. It ends all requests. */
@@ -194,23 +194,23 @@ export class Survey {
     return this.crash !== undefined || this.hang !== null;
   }
 
-  endAtHang(unanswered: Attempt): void {
+  endAtHang(unanswered: SentRequest): void {
     this.hang = unanswered;
     this.#failed.abort();
   }
 
   /** What the definition says about the replies to an operation. A client has no such rules. */
-  rules(f: Attempt["f"]): ReplyRules {
+  rules(f: SentRequest["f"]): ReplyRules {
     return (f !== "transact" && this.templates?.requests[f]) || {};
   }
 
   /** Unless `ok` lists the successes of a template, a refusal may pass for one. */
-  mayHideRefusals(f: Attempt["f"]) {
+  mayHideRefusals(f: SentRequest["f"]) {
     return this.templates !== null && this.rules(f).ok === undefined;
   }
 
   /** Whether a template got a reply without a status, so that only its text can show an error. */
-  lacksStatus({ reply }: Attempt) {
+  lacksStatus({ reply }: SentRequest) {
     return this.templates !== null && reply?.code === "";
   }
 
@@ -218,7 +218,7 @@ export class Survey {
    * Whether the definition is to blame if this failed write was stored: it has taken a success for
    * a failure, or an unknown outcome for a definite one.
    */
-  isMisjudged(write: Attempt) {
+  isMisjudged(write: SentRequest) {
     return write.error instanceof DefiniteError || (this.templates !== null && looksOk(write));
   }
 

@@ -24,7 +24,6 @@ import { listPlaces, type Templates } from "../templates/protocols.js";
 import { isOk, isSuccess } from "../templates/template.js";
 import { AbsentOrFailed, readValue } from "../templates/template-client.js";
 import {
-  type Attempt,
   ask,
   type Entry,
   hasSameReply,
@@ -32,6 +31,7 @@ import {
   isAbsent,
   listNodes,
   type Request,
+  type SentRequest,
 } from "./attempt.js";
 import { GRACE_MS, NoReply, type Sender } from "./sender.js";
 import type { Survey, TriedEdgeCases } from "./survey.js";
@@ -182,12 +182,12 @@ async function findHarm(
   // Another node may take over from one that hangs. Silence shows that only if the nodes that accept
   // no writes usually say so.
   const mustReply = !survey.results.firstWrites!.writes.some(isUnanswered);
-  const hangs = (attempt: Attempt): boolean =>
+  const hangs = (attempt: SentRequest): boolean =>
     mustReply && isUnanswered(attempt) && working.includes(attempt.node);
-  const isEnough = (attempts: readonly Attempt[]): boolean =>
+  const isEnough = (attempts: readonly SentRequest[]): boolean =>
     !attempts.some(hangs) && attempts.filter(hasSucceeded).length >= Math.max(1, working.length);
 
-  let writes: readonly Attempt[] = await sender.sendAll(listPlainWrites(survey, working));
+  let writes: readonly SentRequest[] = await sender.sendAll(listPlainWrites(survey, working));
   // A node that hangs after it has reported its own failure is not merely slow.
   const hasFailed = writes.some(
     (write) => hangs(write) && options.findLogged?.(write.node) !== undefined,
@@ -220,7 +220,7 @@ function describeCrash({ node, status, log }: NodeExit): string {
   return `${node} exited (${status})${ending}`;
 }
 
-const isUnanswered = ({ error }: Attempt): boolean => error instanceof NoReply;
+const isUnanswered = ({ error }: SentRequest): boolean => error instanceof NoReply;
 
 const sampleOf = ({ first, value }: EdgeCase): Json => first ?? value?.(1) ?? 1;
 const describeSample = (edgeCase: EdgeCase): string =>
@@ -276,7 +276,7 @@ function listEntries(edgeCase: EdgeCase, writer: string, prefix: string): readon
 async function repeatAlone(
   sender: Sender,
   survey: Survey,
-  failed: Attempt,
+  failed: SentRequest,
 ): Promise<Problem | null> {
   // Without a reply there is nothing to compare, and each repetition could take a whole timeout.
   if (failed.reply === null) {
@@ -304,14 +304,14 @@ async function repeatAlone(
 }
 
 /** Whether a read that has failed gets the same reply when it is asked again, or again none. */
-async function failsAlike(sender: Sender, failed: Attempt): Promise<boolean> {
+async function failsAlike(sender: Sender, failed: SentRequest): Promise<boolean> {
   const again = await sender.send(failed);
   if (failed.reply === null) return again.reply === null;
   return hasSameReply(omitIds(again), [omitIds(failed)]);
 }
 
 /** Removes the words with digits from a reply, because ids and times differ in every reply. */
-function omitIds(attempt: Attempt): Attempt {
+function omitIds(attempt: SentRequest): SentRequest {
   const { reply } = attempt;
   if (reply === null) return attempt;
   const words = reply.text.split(/[^\w-]+/).filter((word) => !/\d/.test(word));
@@ -384,18 +384,19 @@ async function tryEdgeCase(
     : untested("the delete does not seem to name the same key as the write");
 }
 
-const hasAnyValue = ({ value = null }: Attempt): boolean => value !== null;
+const hasAnyValue = ({ value = null }: SentRequest): boolean => value !== null;
 
 /** Whether the read returned the value that was written, or its text. */
-const showsAsText = ({ value = null, of }: Attempt): boolean =>
+const showsAsText = ({ value = null, of }: SentRequest): boolean =>
   value !== null && formatText(value) === formatText(of.value);
 
 /** The reason for an edge case must fit into a line of the summary. */
 const ERROR_LENGTH = 80;
 
-const describeFailure = ({ error }: Attempt): string => shorten(errorMessage(error), ERROR_LENGTH);
+const describeFailure = ({ error }: SentRequest): string =>
+  shorten(errorMessage(error), ERROR_LENGTH);
 
-function explainFailure(attempt: Attempt, isSettled: boolean): Problem {
+function explainFailure(attempt: SentRequest, isSettled: boolean): Problem {
   const name = attempt.f === "cas" ? "compare-and-set" : attempt.f;
   const why = `the ${name} failed: ${describeFailure(attempt)}`;
   return { kind: isSettled ? "untested" : "unsettled", why };
@@ -404,7 +405,7 @@ function explainFailure(attempt: Attempt, isSettled: boolean): Problem {
 /** Explains a read that was answered, but not with the value that was sent. */
 function explainRead(
   edgeCase: EdgeCase,
-  { node, value, reply, of }: Attempt,
+  { node, value, reply, of }: SentRequest,
   templates: Templates | null,
 ): Problem {
   const sent = of.value;

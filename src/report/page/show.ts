@@ -128,8 +128,8 @@ export const showPage = async ({ payload, table }: PageData): Promise<void> => {
       html`${Object.entries(view.only).map(([kind, value]) => html`<button type="button" data-${kind}="${value}" aria-label="Remove the filter ${kind} ${value}">${kind === "client" ? `client ${value}` : value} ×</button>`)}`,
     );
 
-    const isWhole = view.from <= 0 && view.to >= payload.seconds;
-    element("range").textContent = isWhole
+    const showsAllTime = view.from <= 0 && view.to >= payload.seconds;
+    element("range").textContent = showsAllTime
       ? `whole run, ${formatTime(payload.seconds * 1e9, 1)}`
       : `${formatTime(view.from * 1e9)} to ${formatTime(view.to * 1e9)} (${formatDuration((view.to - view.from) * 1000)})`;
 

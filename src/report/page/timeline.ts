@@ -278,7 +278,7 @@ export class Timeline {
     ];
   }
 
-  #isWhole({ from, to, only }: View): boolean {
+  #showsEverything({ from, to, only }: View): boolean {
     return from <= 0 && to >= this.#payload.seconds && Object.keys(only).length === 0;
   }
 
@@ -654,7 +654,7 @@ export class Timeline {
     const oldest = summary.stale.reduce((most, i) => Math.max(most, staleMs[i]!), 0);
     const age = oldest === UNKNOWN_AGE_MS ? "" : `${separator}up to ${formatDuration(oldest)} old`;
     // The page knows only the most stale reads, so for the whole run the count is the checker's.
-    const staleCount = this.#isWhole(view) ? (stale?.count ?? 0) : summary.stale.length;
+    const staleCount = this.#showsEverything(view) ? (stale?.count ?? 0) : summary.stale.length;
     writeHead("stale", staleCount === 0 ? "none" : `${formatNumber(staleCount)}${age}`);
     writeHead("violations", `${violations.length} shown`);
     writeHead(

@@ -7,10 +7,10 @@ import { errorMessage, formatTable } from "../../../checker/base/text.js";
 import { shorten } from "../../core/exchange-text.js";
 import type { DatabaseDefinition } from "../../database/definition.js";
 import {
-  type Attempt,
   hasSucceeded,
   isAbsent,
   isNotItsJob,
+  type SentRequest,
 } from "../../database/smoke-test/attempt.js";
 import type { Mistake } from "../../database/smoke-test/mistake.js";
 import { GRACE_MS } from "../../database/smoke-test/sender.js";
@@ -44,7 +44,7 @@ export function listAnswers({ nodes, reads, shown, results }: Survey): readonly 
   }));
 }
 
-function classify(attempt: Attempt | undefined): Answer {
+function classify(attempt: SentRequest | undefined): Answer {
   if (attempt === undefined) return { kind: "not asked", text: "" };
   const { f, node, lastNode, error } = attempt;
   if (f === "read" && isAbsent(attempt)) return { kind: "no value", text: "" };

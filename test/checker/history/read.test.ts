@@ -321,10 +321,10 @@ test("the result does not depend on how a file is split into chunks of text or b
     for (let at = 0; at < bytes.length; ) {
       const size = 1 + Math.floor(draw() * 60);
       const chunk = buffer.subarray(0, Buffer.from(bytes.subarray(at, at + size)).copy(buffer));
-      const isWhole =
+      const splitsNoCharacter =
         (chunk[0]! & 0xc0) !== 0x80 &&
         (bytes[at + size] === undefined || (bytes[at + size]! & 0xc0) !== 0x80);
-      reader.push(round % 2 === 0 && isWhole && draw() < 0.5 ? chunk.toString() : chunk);
+      reader.push(round % 2 === 0 && splitsNoCharacter && draw() < 0.5 ? chunk.toString() : chunk);
       at += size;
     }
     expect(plain(reader.end())).toEqual(plain(expected));

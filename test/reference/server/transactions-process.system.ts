@@ -15,7 +15,7 @@ import type {
   Reply,
 } from "../../../src/reference/server/protocol/wire.js";
 import { fromEvents, type TxnEvent } from "../../checker/isolation/txns.js";
-import { type Dump, isWhole } from "./protocol/simulated.js";
+import { type Dump, isAtomic } from "./protocol/simulated.js";
 import { leaderConfig } from "./protocol/single-node.js";
 import { Client, RealCluster, type RealNode } from "./real-node.js";
 
@@ -57,7 +57,7 @@ test("serializable: transactions are strictly serializable, and no node has a pa
     problems: [],
     not: [],
   });
-  expect(dumps.filter((dump) => !isWhole(events, dump))).toEqual([]);
+  expect(dumps.filter((dump) => !isAtomic(events, dump))).toEqual([]);
   expect(run.count("ok")).toBeGreaterThan(COUNTS_MIN.ok);
   expect(run.count("fail")).toBeGreaterThan(COUNTS_MIN.fail);
   expect(dumps.length).toBeGreaterThan(COUNTS_MIN.dumps);

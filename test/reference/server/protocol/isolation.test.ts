@@ -23,7 +23,7 @@ import type { Workload } from "../../../../src/workload/workload.js";
 import { longTest } from "../../../support/long-tests.js";
 import { rounds } from "../../../support/rounds.js";
 import { type ClusterSimulationResult, simulateCluster } from "../hunt/simulate-cluster.js";
-import { agree, type Dump, firstWithout, isWhole, type Simulated } from "./simulated.js";
+import { agree, type Dump, firstWithout, isAtomic, type Simulated } from "./simulated.js";
 import { leaderConfig } from "./single-node.js";
 
 const SEEDS = rounds(50);
@@ -260,7 +260,7 @@ describe("P7 whole-transactions", () => {
     });
     return firstWithout(seeds, simulated, (run) => {
       expect(dumps.length).toBeGreaterThan(20);
-      return agree(run) && dumps.every((dump) => isWhole(run.events, dump as Dump));
+      return agree(run) && dumps.every((dump) => isAtomic(run.events, dump as Dump));
     });
   }
 

@@ -135,7 +135,7 @@ export function healthsOf({ simulation, nodes }: ClusterSimulationResult): reado
 export type Dump = { readonly [key: string]: readonly Json[] };
 
 /** Whether the node holds all appends of each transaction, or none of them. */
-export function isWhole(
+export function isAtomic(
   events: readonly { readonly type: string; readonly value?: Json }[],
   dump: Dump,
 ): boolean {
