@@ -17,9 +17,9 @@ import { parseWalk } from "../plan/walk-text.js";
 import { createNumbering, wrapSchedule } from "../plan/written-plan.js";
 
 /** Whether the value of `--faults` is the schedule itself, such as "at 2s kill leader for 1s". */
-const isStatement = (faults: string): boolean => /^at\s/i.test(faults) || isWalk(faults);
+const isStatement = (faults: string): boolean => /^at\s/i.test(faults) || isWalkText(faults);
 
-const isWalk = (text: string): boolean => /^\s*(slow )?walk\s/.test(text);
+const isWalkText = (text: string): boolean => /^\s*(slow )?walk\s/.test(text);
 
 /**
  * Reads the trials that the value of `--faults` asks for. That value is a schedule, a walk, or the
@@ -33,7 +33,7 @@ export function readWrittenTrials(
   const { test } = input;
   const { nodes, timeLimitMs, seed } = test;
   const parse = (text: string, locate: (line: number) => string): ParseResult<readonly Trial[]> => {
-    if (isWalk(text)) return planWalk(text, input);
+    if (isWalkText(text)) return planWalk(text, input);
 
     const schedule = readSchedule(text, { nodes, seed, durationMs: timeLimitMs });
     if (schedule.ok) return { ok: true, value: [wrapSchedule(schedule.faults, timeLimitMs)] };

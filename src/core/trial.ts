@@ -20,12 +20,34 @@ import { oneOf } from "../../nemesis/schedule/fault-params.js";
 import { describeFault } from "../../nemesis/schedule/validate-schedule.js";
 import { CLIENTS } from "../../nemesis/system.js";
 import { REQUEST_KINDS } from "../workload/generator.js";
+import { describeWalk } from "./walk.js";
 
 export const DAY_MS = 86_400_000;
 const NUMBER = "a positive number";
 
 const milliseconds = z.number(NUMBER).nonnegative(NUMBER).max(DAY_MS, "at most a day");
 const faultName = z.string("a name").min(1, "a name");
+
+const PURPOSES = ["named", "failover", "walk", "takeovers", "survival"] as const;
+
+/**
+ * What a trial is for.
+ *
+ * - named: it shows what the faults in its name do under load. They may be chosen, drawn or scheduled.
+ * - failover: it measures the failover under load. The rest of the plan depends on its result.
+ * - walk: it tries many outages in a row, with a few requests for each.
+ * - takeovers: it is a walk that measures the failover, and needs the others to take over from each node.
+ * - survival: it is a walk that asks how many nodes may be down. Blocked keys are an answer to that.
+ */
+export type Purpose = (typeof PURPOSES)[number];
+
+/** Whether the trial is a walk of any purpose: it has no steady load, and its faults need not all begin. */
+export const isWalk = ({ purpose }: { readonly purpose: Purpose }): boolean =>
+  purpose === "walk" || purpose === "takeovers" || purpose === "survival";
+
+/** Whether the trial gives each takeover its whole time, and records how long it took. */
+export const measuresFailover = ({ purpose }: { readonly purpose: Purpose }): boolean =>
+  purpose === "failover" || purpose === "takeovers" || purpose === "survival";
 
 /** One experiment of a run, as plain data. `faults.json` has the trials in this form. */
 export type Trial = Described<typeof describeTrial>;
@@ -37,43 +59,47 @@ type Described<Describe extends (names: string[]) => unknown> = Readonly<
 
 /** The schema of a trial that may name these nodes or roles. */
 export function describeTrial(names: readonly string[]) {
-  return z.strictObject(
-    {
-      /** In the user's words, such as "leader isolated". */
-      name: z.string("a name").max(10_000, "a short name"),
-      /** Its instructions: what is done, in order, while the clients work. Afterwards all faults are reverted. */
-      actions: z
-        .array(describeInstruction(names), "a list of actions")
-        .min(1, "a list of actions")
-        .readonly(),
-      /**
-       * The name of all trials that differ from this trial only in the node that they hit, such as
-       * "one node isolated". The default is `name`.
-       */
-      family: z.string("a name").max(10_000, "a short name").exactOptional(),
-      /**
-       * Set if the instructions name roles (see `listRoles`) instead of nodes. The roles get their
-       * nodes when the trial starts, and anew after each recovery.
-       */
-      hasRoles: z.literal(true, "true").exactOptional(),
-      /** The role or the node that the trial is about, if it is about a single node. */
-      subject: z.string().max(100).exactOptional(),
-      /** Set if the trial is a walk: it has no steady load, and its faults need not all begin. */
-      isWalk: z.literal(true, "true").exactOptional(),
-      /** The steps from which the instructions of a walk were made, so that it can be shrunk. */
-      lines: z
-        .array(z.string("a line").max(10_000, "a short line"), "a list of lines")
-        .readonly()
-        .exactOptional(),
-      /** After this time the remaining instructions are left out. Default: no limit. */
-      limitMs: milliseconds.exactOptional(),
-      /** Set if the trial measures the failover. The rest of the plan depends on its result. */
-      measuresFailover: z.literal(true, "true").exactOptional(),
-      /** The situations that the trial is to bring about. Default: none. */
-      aims: z.array(oneOf(SITUATION_IDS), "a list of situations").readonly().exactOptional(),
-    },
-    "a trial",
-  );
+  return z
+    .strictObject(
+      {
+        /** In the user's words, such as "leader isolated". */
+        name: z.string("a name").max(10_000, "a short name"),
+        purpose: oneOf(PURPOSES),
+        /** Its instructions: what is done, in order, while the clients work. Afterwards all faults are reverted. */
+        actions: z
+          .array(describeInstruction(names), "a list of actions")
+          .min(1, "a list of actions")
+          .readonly(),
+        /**
+         * The name of all trials that differ from this trial only in the node that they hit, such as
+         * "one node isolated". The default is `name`.
+         */
+        family: z.string("a name").max(10_000, "a short name").exactOptional(),
+        /**
+         * Set if the instructions name roles (see `listRoles`) instead of nodes. The roles get their
+         * nodes when the trial starts, and anew after each recovery.
+         */
+        hasRoles: z.literal(true, "true").exactOptional(),
+        /** The role or the node that the trial is about, if it is about a single node. */
+        subject: z.string().max(100).exactOptional(),
+        /** The steps from which the instructions of a walk were made. Early versions did not record them. */
+        walk: describeWalk(names).exactOptional(),
+        /**
+         * For each of those steps, the position in `actions` of its first instruction. Earlier versions
+         * did not record them.
+         */
+        stepStarts: z.array(count, "a list of positions").readonly().exactOptional(),
+        /** After this time the remaining instructions are left out. Default: no limit. */
+        limitMs: milliseconds.exactOptional(),
+        /** The situations that the trial is to bring about. Default: none. */
+        aims: z.array(oneOf(SITUATION_IDS), "a list of situations").readonly().exactOptional(),
+      },
+      "a trial",
+    )
+    .refine(
+      ({ purpose, walk, hasRoles }) => walk === undefined || (isWalk({ purpose }) && !hasRoles),
+      'expected "walk" only in a trial whose purpose is a walk, and which has no roles',
+    );
 }
 
 /** One instruction of a trial. `run/run-trial.ts` has one case for each kind. */
@@ -288,6 +314,13 @@ export const hasUpgrades = (trial: Trial): boolean =>
 export const hasInstruction = ({ actions }: Trial, kind: Instruction["kind"]): boolean =>
   actions.some((instruction) => instruction.kind === kind);
 
+/** Puts an instruction at this position. Each other instruction stays in its step. */
+export function insertInstruction(trial: Trial, position: number, added: Instruction): Trial {
+  const actions = trial.actions.toSpliced(position, 0, added);
+  const stepStarts = trial.stepStarts?.map((start) => (start < position ? start : start + 1));
+  return { ...trial, actions, ...(stepStarts && { stepStarts }) };
+}
+
 /** Whether the trial has this load at some time. */
 export const hasLoad = ({ actions }: Trial, requests: Load["requests"]): boolean =>
   actions.some(
@@ -441,7 +474,7 @@ export function findNeeds(trials: readonly Trial[], more = NO_NEEDS): FaultNeeds
     clients: faults.flatMap(listClients),
     distributions,
     slowsClients: links.some(({ from, to }) => from === CLIENTS || to === CLIENTS),
-    isRelayed: trials.some((trial) => trial.isWalk ?? hasInstruction(trial, "pass")),
+    isRelayed: trials.some((trial) => isWalk(trial) || hasInstruction(trial, "pass")),
   });
 }
 
@@ -454,8 +487,8 @@ const mergeNeeds = (a: FaultNeeds, b: FaultNeeds): FaultNeeds => ({
 });
 
 /** Whether the trial is a walk that sends only plain keys and values. */
-export const isPlainWalk = ({ isWalk, actions }: Trial): boolean =>
-  isWalk === true &&
-  !actions.some(
+export const isPlainWalk = (trial: Trial): boolean =>
+  isWalk(trial) &&
+  !trial.actions.some(
     (instruction) => "request" in instruction && instruction.request === "write-unusual",
   );

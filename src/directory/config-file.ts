@@ -4,7 +4,8 @@ import { isObject } from "../../checker/base/json.js";
 import { errorMessage } from "../../checker/base/text.js";
 import { validate } from "../../nemesis/schedule/validate-schedule.js";
 import { type ParseResult, type RunConfig, runConfigSchema } from "../core/test-spec.js";
-import { describeTrial, listRoles, type Trial } from "../core/trial.js";
+import { describeTrial, listRoles, type Purpose, type Trial } from "../core/trial.js";
+import { parseWalk } from "../plan/walk-text.js";
 
 /** Validates the content of `faults.json`, whose trials may name only these nodes. */
 export function parseTrials(
@@ -17,7 +18,7 @@ export function parseTrials(
   const ofRoles = describeTrial(listRoles(nodes.length));
   const ofNodes = describeTrial(nodes);
   const read = list
-    .map(upgradeTrial)
+    .map((item) => upgradeTrial(item, nodes))
     .map((item, i) =>
       validate<Trial>(isObject(item) && "hasRoles" in item ? ofRoles : ofNodes, item, [
         "trials",
@@ -42,9 +43,28 @@ const FIELD_OF_VERB = {
 };
 
 /** Keeps the runs and the regression tests of earlier versions readable. */
-function upgradeTrial(trial: unknown): unknown {
+function upgradeTrial(trial: unknown, nodes: readonly string[]): unknown {
   if (!isObject(trial) || !Array.isArray(trial["actions"])) return trial;
-  return { ...trial, actions: trial["actions"].map(upgradeInstruction) };
+
+  const actions = trial["actions"].map(upgradeInstruction);
+  if ("purpose" in trial) return { ...trial, actions };
+
+  // Earlier versions had flags in place of the purpose, and kept the steps of a walk as lines.
+  const { isWalk, measuresFailover, lines, ...fields } = trial;
+  let purpose: Purpose = isWalk === true ? "walk" : "named";
+  if (measuresFailover === true) {
+    const ofWalk = "aims" in trial ? "takeovers" : "survival";
+    purpose = isWalk === true ? ofWalk : "failover";
+  }
+
+  // If the lines cannot be read any more, the instructions still run, but the walk is not shrunk by its steps.
+  const walk = Array.isArray(lines)
+    ? parseWalk(
+        lines.filter((line) => typeof line === "string"),
+        nodes,
+      )
+    : null;
+  return { ...fields, purpose, actions, ...(walk?.ok && { walk: walk.value }) };
 }
 
 function upgradeInstruction(instruction: unknown): unknown {

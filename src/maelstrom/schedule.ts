@@ -49,5 +49,5 @@ export function drawIntervals(input: PlanInput, intervalMs: number): Trial {
   ).flat();
 
   const actions = [awaitWrites(1), ...toInstructions(faults, timeLimitMs)];
-  return createNumbering()({ name: "faults at intervals", actions });
+  return createNumbering()({ name: "faults at intervals", purpose: "named", actions });
 }

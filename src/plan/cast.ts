@@ -141,8 +141,13 @@ export const isReplaceable = ({ failover }: Cast, node: string): boolean =>
 export const listOthers = ({ nodes }: Cast, node: string): readonly string[] =>
   nodes.filter((peer) => peer !== node);
 
+export interface Link {
+  readonly from: string;
+  readonly to: string;
+}
+
 /** The links from each node of `froms` to each different node of `tos`. */
-export const listLinks = (froms: readonly string[], tos: readonly string[]) =>
+export const listLinks = (froms: readonly string[], tos: readonly string[]): readonly Link[] =>
   froms.flatMap((from) => tos.filter((to) => to !== from).map((to) => ({ from, to })));
 
 /** A partition. The grudge lists for each node the peers from which it hears nothing. */
@@ -165,7 +170,10 @@ export const hasPowerFailures = ({ test: { nemesis } }: PlanInput): boolean =>
   nemesis.params?.["damage.kinds"]?.some((kind) => kind === "lose-unsynced") === true;
 
 /** The nodes that are upgraded together. */
-export const groupUpgrades = ({ tolerance }: PlanInput["database"], nodes: readonly string[]) =>
+export const groupUpgrades = (
+  { tolerance }: PlanInput["database"],
+  nodes: readonly string[],
+): readonly (readonly string[])[] =>
   tolerance.withoutFaults?.includes("mixed-versions") ? [nodes] : nodes.map((node) => [node]);
 
 export const cutOff = (cast: Cast, node: string): Fault => cut(isolate(node, cast.nodes));

@@ -98,7 +98,7 @@ export function drawSingleFault(
 ): Trial {
   const [fault] = drawFaults([kind], { ...describeDraws(input), forMs, turn });
   const begin = followsWrite(input.test.seed, turn, kind) ? injectAfterWrite : inject;
-  return { name: kind, actions: [begin(fault!), wait(forMs)] };
+  return { name: kind, purpose: "named", actions: [begin(fault!), wait(forMs)] };
 }
 
 /** The share of the drawn kills that hit all nodes. */
@@ -147,6 +147,7 @@ export function drawOverlappingFaults(input: PlanInput, cast: Cast, turn: number
   const lengthMs = (faults.at(-1)?.atMs ?? 0) + forMs;
   return {
     name: kinds.join(" and ") || NO_FAULT,
+    purpose: "named",
     actions: [awaitWrites(1), ...toInstructions(faults, lengthMs)],
   };
 }

@@ -13,31 +13,54 @@ import type { SituationId } from "../../checker/run/situations.js";
 import { explainUnsupported } from "../../nemesis/inject/capabilities.js";
 import { createDraw, type LabelledDraw, pickOne, shuffle } from "../../nemesis/schedule/draw.js";
 import { isRegister } from "../core/test-spec.js";
-import { listEffects, POWER_FAILURE, SLOW_DISK, type Trial } from "../core/trial.js";
+import {
+  insertInstruction,
+  listEffects,
+  POWER_FAILURE,
+  SLOW_DISK,
+  type Trial,
+} from "../core/trial.js";
+import { LATENCIES, MOMENTS, type WalkStep } from "../core/walk.js";
 import { type Cast, createCast, groupUpgrades, hasPowerFailures, type PlanInput } from "./cast.js";
 import { buildWalk, ENDS, MANY_WRITES, RESTARTS, WAYS } from "./walk.js";
-import { LATENCIES, MOMENTS, type Step } from "./walk-text.js";
 
 /** How many nodes something hits. */
 type Group = "none" | "one" | "minority" | "all but one" | "all";
 
 /** What a step draws from. A value that is listed twice is drawn twice as often. */
 interface Lists {
-  readonly way: readonly Step["way"][];
+  readonly way: readonly WalkStep["way"][];
   readonly away: readonly Exclude<Group, "none" | "all">[];
   readonly lagMs: readonly number[];
   readonly isBusy: readonly boolean[];
   readonly hasSlowSyncs: readonly boolean[];
   readonly restarts: readonly Group[];
-  readonly restartAs: readonly NonNullable<Step["restartAs"]>[];
+  readonly restartAs: readonly NonNullable<WalkStep["restartAs"]>[];
   readonly hasAction: readonly boolean[];
   readonly latency: readonly number[];
   readonly absentWrites: readonly number[];
-  readonly until: readonly Step["until"][];
+  readonly until: readonly WalkStep["until"][];
   readonly reads: readonly number[];
 }
 
-type Allowed = ReturnType<typeof findAllowed>;
+/** What the definition and the test allow. */
+interface Allowed {
+  /** The faults that steps may have, as `listEffects` names them. */
+  readonly faults: readonly string[];
+  /** Those of them that are an operator's: actions and upgrades. */
+  readonly operations: readonly string[];
+  readonly countsMessages: boolean;
+  readonly hasFailover: boolean;
+  /** Whether a node keeps its data when it restarts. */
+  readonly hasFiles: boolean;
+  readonly hasRegisters: boolean;
+  readonly hasEdgeCases: boolean;
+  /**
+   * Whether a step of many writes may lead to a snapshot. The definition says so, or a campaign has
+   * drawn the settings.
+   */
+  readonly hasEarlySnapshots: boolean;
+}
 
 export interface Mix {
   /**
@@ -252,8 +275,7 @@ export const MIXES = {
 
 export type MixName = keyof typeof MIXES;
 
-/** What the definition and the test allow. */
-function findAllowed(input: PlanInput, cast = createCast(input, { leader: null })) {
+function findAllowed(input: PlanInput, cast = createCast(input, { leader: null })): Allowed {
   const { nemesis, nodes, workload, simulated } = input.test;
   const { support, tolerance } = input.database;
   const { againstKillingAll, failover } = cast;
@@ -284,21 +306,14 @@ function findAllowed(input: PlanInput, cast = createCast(input, { leader: null }
 
   const hasRegisters = workload?.isBuiltIn === true && isRegister(workload);
   return {
-    /** The faults that steps may have, as `listEffects` names them. */
     faults: [...faults, ...operations.filter(has)],
-    /** Those of them that are an operator's: actions and upgrades. */
     operations: operations.filter(has),
     // To hold messages is to cut their links.
     countsMessages: faults.includes("partition") && support.faults.countsMessages === true,
     hasFailover: mayFailOver(failover),
-    /** Whether a node keeps its data when it restarts. */
     hasFiles,
     hasRegisters,
     hasEdgeCases: hasRegisters && support.hasEdgeCases === true,
-    /**
-     * Whether a step of many writes may lead to a snapshot. The definition says so, or a campaign has
-     * drawn the settings.
-     */
     hasEarlySnapshots:
       (tolerance.writesUntilSnapshot ?? Infinity) <= MANY_WRITES ||
       (!simulated && nemesis.random === true),
@@ -312,7 +327,7 @@ function restrict(lists: Lists, input: PlanInput, allowed: Allowed): Lists {
     listEffects(faults).every((name) => allowed.faults.includes(name));
   const canReset = input.database.support.faults.cutModes?.includes("reset") === true;
 
-  const allowsEnd = (name: Step["until"]): boolean => {
+  const allowsEnd = (name: WalkStep["until"]): boolean => {
     const { countsMessages, needsRegisters } = ENDS[name];
     if (name === "many writes") return allowed.hasEarlySnapshots;
     if (name === "every key") return allowed.hasFailover;
@@ -341,8 +356,17 @@ function restrict(lists: Lists, input: PlanInput, allowed: Allowed): Lists {
   };
 }
 
+/** A mix that a test can have. */
+export interface AllowedMix extends Pick<Mix, "share"> {
+  readonly name: MixName;
+  /** The situation that a pass needs from it, if the test can bring that about. */
+  readonly situation: SituationId | undefined;
+  /** The faults whose effect a pass needs from it, as `listEffects` names them. */
+  readonly effects: readonly string[];
+}
+
 /** Lists the mixes that the definition and the test allow, with what a pass needs from each. */
-export function listMixes(input: PlanInput) {
+export function listMixes(input: PlanInput): readonly AllowedMix[] {
   const allowed = findAllowed(input);
   const canAim = (steps: readonly Partial<Lists>[]): boolean =>
     steps.every((own) => {
@@ -392,7 +416,7 @@ export function drawWalk(input: PlanInput, cast: Cast, request: WalkRequest): Tr
   for (let attempt = 0; attempt < ATTEMPTS_MAX; attempt++) {
     const pick = createDraw(seed, number, `${mix} walk ${attempt}`);
     const pickPlace = createDraw(seed, isAimed ? 0 : number, `${mix} walk ${attempt}`);
-    const steps: Step[] = [];
+    const steps: WalkStep[] = [];
     for (const [i, own] of lists.entries()) {
       const choose: Choose = (name, values) => {
         const count = pickOne([1, 2, 4], pick(`some/${name}`));
@@ -420,14 +444,14 @@ type Choose = <T>(name: keyof Lists, values: readonly T[]) => T;
 interface StepContext {
   readonly input: PlanInput;
   readonly allowed: Allowed;
-  readonly earlier: readonly Step[];
+  readonly earlier: readonly WalkStep[];
   readonly choose: Choose;
   readonly pick: LabelledDraw;
   /** All nodes. The first ones are to be away. */
   readonly drawn: readonly string[];
 }
 
-function drawStep(lists: Lists, context: StepContext): Step {
+function drawStep(lists: Lists, context: StepContext): WalkStep {
   const { input, allowed, earlier, choose, pick, drawn } = context;
   const { nodes } = input.test;
   const { actions = [], undoable = [] } = input.database.support.faults;
@@ -483,7 +507,7 @@ function drawStep(lists: Lists, context: StepContext): Step {
 }
 
 /** Changes a step so that a store in memory loses at most one node, while nothing else happens. */
-function spareOthers(step: Step): Step {
+function spareOthers(step: WalkStep): WalkStep {
   const { way, away, present, restarts } = step;
   if (restarts.length > 0) return { ...step, way: "up", lagMs: undefined, action: undefined };
   if (way !== "killed") return step;
@@ -495,10 +519,10 @@ function spareOthers(step: Step): Step {
  * may go back before the others follow.
  */
 function addUpgrades(
-  steps: readonly Step[],
+  steps: readonly WalkStep[],
   { test, database }: PlanInput,
   pick: LabelledDraw,
-): readonly Step[] {
+): readonly WalkStep[] {
   const upgrades = groupUpgrades(database, shuffle(test.nodes, pick, "order")).map(
     (restarts) => ({ restartAs: "upgrade", restarts }) as const,
   );
@@ -548,7 +572,7 @@ export function buildTakeovers(input: PlanInput, cast: Cast, isRepeated = false)
   );
   const rest = isRepeated ? [{ ...steps[0]!, way: "up", until: "timers" } as const] : [];
   const walk = buildWalk(input, { holdMs: cast.holdMs, steps: [...rest, ...steps] }, cast);
-  return { ...walk, measuresFailover: true, aims: ["all-served"] };
+  return { ...walk, purpose: "takeovers", aims: ["all-served"] };
 }
 
 /**
@@ -571,14 +595,14 @@ export function buildFailures(
   const walk = buildWalk(input, { holdMs: cast.holdMs, steps }, cast);
   // If there is a leader, it takes the place of the first node.
   const exchange = { kind: "await-recovery", leader: input.test.nodes[0] } as const;
-  return { ...walk, actions: walk.actions.toSpliced(1, 0, exchange), measuresFailover: true };
+  return { ...insertInstruction(walk, 1, exchange), purpose: "survival" };
 }
 
 const takeAway = (
   away: readonly string[],
   nodes: readonly string[],
-  rest: Pick<Step, "way" | "absentWrites" | "until">,
-): Step => ({
+  rest: Pick<WalkStep, "way" | "absentWrites" | "until">,
+): WalkStep => ({
   ...rest,
   away,
   present: nodes.filter((node) => !away.includes(node)),

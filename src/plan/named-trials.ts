@@ -25,6 +25,7 @@ import {
   inject,
   injectAfterWrite,
   isReplaceable,
+  type Link,
   listLinks,
   listOthers,
   type NamedNode,
@@ -78,6 +79,7 @@ const forEach = (
   subjects.map(({ node, name }) => ({
     family: title.replace("NODE", "one node"),
     name: title.replace("NODE", name),
+    purpose: "named",
     subject: node,
     aims,
     actions: listInstructions(node),
@@ -167,8 +169,8 @@ export function measureFailover(
 
   const trial: Trial = {
     name: `each node ${MEASUREMENT}`,
+    purpose: "failover",
     aims: ["all-served"],
-    measuresFailover: true,
     actions: [awaitWrites(1), ...actions],
   };
   return hasRoles
@@ -219,7 +221,12 @@ export const NAMED_TRIALS: readonly Row[] = [
   [
     "kill",
     ({ nodes }) => [
-      { name: "all nodes down", aims: ["all-down"], actions: [kill(...nodes), wait(RESTART_MS)] },
+      {
+        name: "all nodes down",
+        purpose: "named",
+        aims: ["all-down"],
+        actions: [kill(...nodes), wait(RESTART_MS)],
+      },
     ],
   ],
   [
@@ -228,7 +235,7 @@ export const NAMED_TRIALS: readonly Row[] = [
       const actions = [kill(...splitOff(cast, cast.nodes[0]!)[1]), wait(cast.holdMs)];
       return cast.nodes.length < 3
         ? []
-        : [{ name: "majority lost", aims: ["no-majority"], actions }];
+        : [{ name: "majority lost", purpose: "named", aims: ["no-majority"], actions }];
     },
   ],
   ["pause", (cast) => takeEachAway(cast, "NODE paused", (node) => inject(pause(node)))],
@@ -237,6 +244,7 @@ export const NAMED_TRIALS: readonly Row[] = [
     (cast) => [
       {
         name: "slow links",
+        purpose: "named",
         actions: hold(slowLinks(cast, cast.nodes, SLOW_LINKS_MS), cast.holdMs),
       },
     ],
@@ -258,12 +266,17 @@ export function actOnEachNode(
     REVERT_ALL,
     { kind: "await-recovery" },
   ]);
-  const trial = { name, actions: [awaitWrites(WRITES_BEFORE_ELECTION), ...turns] };
+  const trial: Trial = {
+    name,
+    purpose: "named",
+    actions: [awaitWrites(WRITES_BEFORE_ELECTION), ...turns],
+  };
   return mayKill && !cast.againstKillingAll ? addRestart(trial, nodes) : trial;
 }
 
 const addRestart = ({ name, actions }: Trial, nodes: readonly string[]): Trial => ({
   name: `${name} and a full restart`,
+  purpose: "named",
   family: name,
   actions: [...actions, kill(...nodes), wait(RESTART_MS)],
 });
@@ -285,6 +298,7 @@ export function cutAllPower({ nodes, hasRoles, limitMs }: Cast): Trial {
   const quiet = Array.from({ length: QUIET_POWER_FAILURES }, () => again).flat();
   return {
     name: "power failure of all nodes",
+    purpose: "named",
     hasRoles: hasRoles || undefined,
     actions: [...BUSY, injectAfterWrite(fault), NO_LOAD, ...quiet, USUAL_LOAD],
   };
@@ -313,6 +327,7 @@ export function upgradeEachNode(
   ];
   const trial: Trial = {
     name: ROLLING_UPGRADE,
+    purpose: "named",
     actions: [
       { kind: "load", load: { requests: "fill" } },
       awaitWrites(writesUntilSnapshot, Math.max(limitMs, SLOW_WRITE_MS * writesUntilSnapshot)),
@@ -329,6 +344,7 @@ const [HOLDER, ASKER] = AIMED_CLIENTS;
 /** A trial that only holds one fault. */
 const single = (name: string, fault: Fault, ms: number): Trial => ({
   name,
+  purpose: "named",
   actions: hold(fault, ms),
 });
 
@@ -353,7 +369,7 @@ export const CLIENT_TRIALS: { readonly [kind: string]: Row[1] } = {
   delay({ nodes, holdMs }) {
     // The latency is longer than a lease.
     const latencyMs = Math.ceil(0.4 * holdMs);
-    const delay = (links: ReturnType<typeof listLinks>): Fault => ({
+    const delay = (links: readonly Link[]): Fault => ({
       f: "delay",
       links,
       latencyMs,

@@ -9,15 +9,17 @@
 import { majorityOf } from "../../checker/base/quorum.js";
 import { invalidValue } from "../../checker/base/text.js";
 import { findFailoverMs, hasFailedOver } from "../../checker/run/outages.js";
-import { ifKnown, mayFailOver, WALK } from "../../checker/run/run-record.js";
+import { ifKnown, mayFailOver, type Remark, WALK } from "../../checker/run/run-record.js";
 import { nameFault } from "../../nemesis/fault.js";
 import { explainUnsupported } from "../../nemesis/inject/capabilities.js";
 import { createDraw, interpolate, pickOne, shuffle } from "../../nemesis/schedule/draw.js";
 import {
   estimateDuration,
   findNeeds,
+  isWalk,
   listFaults,
   type Measured,
+  measuresFailover,
   NO_FAULT,
   type Plan,
   type Trial,
@@ -60,6 +62,7 @@ const CALM_WRITES = 500;
 const CALM_MS = 3500;
 const CALM: Trial = {
   name: NO_FAULT,
+  purpose: "named",
   actions: [{ kind: "load", load: { requests: "max" } }, awaitWrites(CALM_WRITES), wait(CALM_MS)],
 };
 /** The share of its time limit for which a run without `--trials` has no fault at first. */
@@ -76,7 +79,7 @@ export const RANDOM_TRIALS = "random";
 type Candidate = Trial & { readonly obstacle?: string };
 
 /** Stands for a walk until the trials are chosen, because drawing one takes long. */
-const UNDRAWN_WALK: Trial = { name: WALK, isWalk: true, actions: [] };
+const UNDRAWN_WALK: Trial = { name: WALK, purpose: "walk", actions: [] };
 
 /** Creates the plan, and adds to `problems` whatever is wrong with `--trials`. */
 export function createStandardPlan({ test, database }: PlanInput, problems: string[]): Plan {
@@ -103,7 +106,7 @@ export function createStandardPlan({ test, database }: PlanInput, problems: stri
   }
 
   // The baseline decides which faults are drawn, unless there are only named trials.
-  const hasDrawnFaults = names === undefined || trials.some(({ isWalk }) => isWalk);
+  const hasDrawnFaults = names === undefined || trials.some(isWalk);
   return {
     kind: "standard",
     known: known.map(createNumbering()),
@@ -117,10 +120,15 @@ const hasWalks = (input: PlanInput): boolean =>
   input.test.nodes.length > 1 && listMixes(input).some(({ name }) => name === "usual");
 
 /** After the time limit, a trial begins only if it is the first of its kind of fault. */
-function mayBegin({ test }: PlanInput, trial: Trial, done: readonly Trial[], elapsedMs: number) {
+function mayBegin(
+  { test }: PlanInput,
+  trial: Trial,
+  done: readonly Trial[],
+  elapsedMs: number,
+): boolean {
   if (test.nemesis.trials !== undefined || elapsedMs < test.timeLimitMs) return true;
 
-  const earlier = listFaults(done.filter(({ measuresFailover }) => !measuresFailover));
+  const earlier = listFaults(done.filter((one) => !measuresFailover(one)));
   const kinds = earlier.map(({ fault }) => nameFault(fault));
   return listFaults([trial]).every(({ fault }) => !kinds.includes(nameFault(fault)));
 }
@@ -132,7 +140,7 @@ class PlanProgress {
   readonly #done: Trial[] = [];
   #run: Measured;
   /** The plan, until another failover is measured. */
-  #arranged: ReturnType<typeof arrangeTrials> | null = null;
+  #arranged: Arrangement | null = null;
   #elapsedMs = 0;
   /** Whether the run has found keys that depend on one node, or has tried every node. */
   #hasFoundOwner = false;
@@ -167,7 +175,7 @@ class PlanProgress {
     return [...late, ...untested];
   }
 
-  #arrange(): ReturnType<typeof arrangeTrials> {
+  #arrange(): Arrangement {
     this.#arranged ??= arrangeTrials(this.#input, this.#run);
     return this.#arranged;
   }
@@ -221,7 +229,7 @@ class PlanProgress {
     // A pass needs an effect of each kind that was asked for. The command that repeats a simulation
     // names all its kinds, so there they all count as asked for.
     for (const kind of nemesis.faults.filter(
-      (one) => simulated ?? !nemesis.optional?.includes(one),
+      (one) => simulated === true || !nemesis.optional?.includes(one),
     )) {
       for (let tries = 0; tries < TRIES_MAX && !this.#effective.has(kind); tries++) {
         yield* this.#runTrial(drawSingleFault(input, kind, { forMs: cast.holdMs, turn: turn++ }));
@@ -274,8 +282,18 @@ const isWanted = (input: PlanInput, kind: string): boolean =>
   input.test.nemesis.faults.includes(kind) &&
   (isPlanned(input, kind) || !PLANNED_KINDS.includes(kind));
 
+/** The trials of a run in their order, and what it leaves out. */
+export interface Arrangement {
+  readonly trials: readonly Trial[];
+  readonly untested: readonly Remark[];
+}
+
 /** Chooses the trials for what has been measured, and puts them in order. */
-export function arrangeTrials(input: PlanInput, measured: Measured, problems: string[] = []) {
+export function arrangeTrials(
+  input: PlanInput,
+  measured: Measured,
+  problems: string[] = [],
+): Arrangement {
   const { nemesis, seed } = input.test;
   const cast = createCast(input, assumeLeader(input, measured));
 
@@ -289,19 +307,23 @@ export function arrangeTrials(input: PlanInput, measured: Measured, problems: st
   let walks = 0;
   const drawn = chosen
     .filter(({ obstacle }) => obstacle === undefined)
-    .map((trial) => (trial.isWalk ? drawPlannedWalk(input, cast, walks++) : trial));
+    .map((trial) => (isWalk(trial) ? drawPlannedWalk(input, cast, walks++) : trial));
   const possible = addMeasurement(input, cast, drawn);
   // The plots of a run must show what is normal, so it begins under the usual load without a fault.
-  const usual: Trial = { name: NO_FAULT, actions: [wait(USUAL_SHARE * input.test.timeLimitMs)] };
+  const usual: Trial = {
+    name: NO_FAULT,
+    purpose: "named",
+    actions: [wait(USUAL_SHARE * input.test.timeLimitMs)],
+  };
   const ordered = nemesis.trials === undefined ? [usual, ...possible] : order(possible, seed);
   const untested = chosen.flatMap(({ name, obstacle }) =>
     obstacle ? { what: name, why: obstacle } : [],
   );
-  if (possible.some(({ isWalk }) => isWalk) && !input.database.support.faults.countsMessages) {
+  if (possible.some(isWalk) && !input.database.support.faults.countsMessages) {
     untested.push(UNCOUNTED_MESSAGES);
   }
   return {
-    trials: ordered.map((trial, i) => (trial.isWalk ? trial : addMargins(input, trial, i))),
+    trials: ordered.map((trial, i) => (isWalk(trial) ? trial : addMargins(input, trial, i))),
     untested,
   };
 }
@@ -326,8 +348,8 @@ function addMeasurement(
   const { failover, hasRoles } = cast;
   const isKnown =
     !mayFailOver(failover) || (hasRoles ? failover : ifKnown(failover)?.nodes) !== undefined;
-  const isNeeded = trials.some(({ isWalk, aims }) => isWalk ?? aims?.includes("all-served"));
-  const others = trials.filter(({ measuresFailover }) => !measuresFailover);
+  const isNeeded = trials.some((one) => isWalk(one) || one.aims?.includes("all-served"));
+  const others = trials.filter((one) => !measuresFailover(one));
   if (isKnown || !isNeeded) return others;
 
   const { kinds } = findNeeds(others.length > 0 ? others : trials);
@@ -467,7 +489,7 @@ function select(
 
       // The measurement shows which of them must be waited for.
       const isAimed = trial.aims?.includes("all-served");
-      return [...ofNodes, ...plan.filter(({ measuresFailover }) => measuresFailover && isAimed)];
+      return [...ofNodes, ...plan.filter((one) => measuresFailover(one) && isAimed)];
     });
     const known = [...new Set(plan.map(({ name }) => name))].join(", ");
     if (own.length + borrowed.length === 0) {
@@ -502,7 +524,7 @@ function select(
 function order(trials: readonly Trial[], seed: number): readonly Trial[] {
   const rank = (trial: Trial): number => {
     if (trial.name === NO_FAULT) return 0;
-    return trial.measuresFailover ? 1 : 2;
+    return measuresFailover(trial) ? 1 : 2;
   };
   return shuffle(trials, createDraw(seed, 0, "trials"), "order").toSorted(
     (a, b) => rank(a) - rank(b),

@@ -1,5 +1,5 @@
 /**
- * A walk as data, and as the lines that `--faults` accepts. Pure.
+ * A walk as the lines that `--faults` accepts. Pure.
  *
  *     walk with waits of 1500ms
  *     n1 cut off, 3 writes to it, until write at n2 n3
@@ -8,100 +8,20 @@
 
 import { formatCount } from "../../checker/base/text.js";
 import type { ParseResult } from "../core/test-spec.js";
-
-const WAY_NAMES = [
-  "cut off",
-  "disconnected",
-  "killed",
-  "paused",
-  "paused and cut off",
-  "cannot send",
-  "cannot receive",
-  "cut off from one",
-  "split from as many",
-  "lagging",
-  "answering late",
-  "with slow disks",
-  "up",
-] as const;
-
-const SERVED_ENDS = [
-  "write",
-  "read",
-  "every key",
-  "takeover",
-  "reads and writes",
-  "many writes",
-  "snapshot",
-  "unusual values",
-  "read-back",
-  "a moment",
-  "timers",
-] as const;
-const COUNTED_ENDS = ["messages after a silence", "messages after a write"] as const;
-const END_NAMES = [...SERVED_ENDS, ...COUNTED_ENDS];
-
-/** Latency stretches an election, so that requests and faults arrive within it. */
-export const LATENCIES = { "slow links": 0.005, "very slow links": 0.02 };
-
-const RESTART_NAMES = [
-  "restart",
-  "graceful restart",
-  "power failure",
-  "upgrade",
-  "downgrade",
-] as const;
-
-export const MOMENTS = ["before", "during", "after"] as const;
-
-/** A walk as plain data. `walk.ts` turns it into instructions. */
-export interface Walk {
-  /** The time in which the timeouts of the cluster expire. All times of the walk follow from it. */
-  readonly holdMs: number;
-  readonly steps: readonly Step[];
-  /** Set if the steps are repeated until each node has had the part of each other. */
-  readonly isForEachNode?: boolean;
-  /** Set if each step lasts until the others have taken over, and its requests are answered or timed out. */
-  readonly isSlow?: boolean;
-}
-
-export interface Step extends Sides {
-  readonly way: (typeof WAY_NAMES)[number];
-  /** The latency to nodes that are "lagging". Default: none. */
-  readonly lagMs?: number;
-  /** Whether clients compete, so that the step begins right after an acknowledgement. Default: no. */
-  readonly isBusy?: boolean;
-  /**
-   * Whether syncs are slow from before a write until the restart. If the step takes a node away, the
-   * leader has its part, and only the present nodes are slow. Default: no.
-   */
-  readonly hasSlowSyncs?: boolean;
-  /** The nodes that are killed and started again when the step begins. */
-  readonly restarts: readonly string[];
-  /** What happens to them. Default: "restart". */
-  readonly restartAs?: (typeof RESTART_NAMES)[number];
-  /** An operator's action, and when it begins in relation to the outage. Default: none. */
-  readonly action?: {
-    readonly name: string;
-    readonly node: string;
-    readonly when: (typeof MOMENTS)[number];
-  };
-  /** The latency of all links, as a share of `Walk.holdMs`. */
-  readonly latency: number;
-  /** So many writes go to the absent nodes. Their answers may come in a later step. */
-  readonly absentWrites: number;
-  readonly until: (typeof END_NAMES)[number];
-  /** How many messages pass, if the step ends by counting them. */
-  readonly messages: number;
-  /** So many recent keys are read at the other nodes in the end. */
-  readonly reads: number;
-}
-
-/** A single node is on both sides. */
-export interface Sides {
-  readonly away: readonly string[];
-  readonly present: readonly string[];
-}
+import {
+  COUNTED_ENDS,
+  dividesNodes,
+  END_NAMES,
+  endsByCounting,
+  LATENCIES,
+  MOMENTS,
+  normalizeWalk,
+  RESTART_NAMES,
+  SERVED_ENDS,
+  WAY_NAMES,
+  type Walk,
+  type WalkStep,
+} from "../core/walk.js";
 
 const FOR_EACH_NODE = "again for each node";
 
@@ -111,9 +31,10 @@ export const formatWalk = ({ holdMs, steps, isForEachNode, isSlow }: Walk): read
   ...(isForEachNode ? [FOR_EACH_NODE] : []),
 ];
 
-function formatStep(step: Step): string {
+/** A step as its line, such as "n1 cut off, until write at n2 n3". */
+export function formatStep(step: WalkStep): string {
   const { away, present, way, restarts, latency, absentWrites, until, messages, reads } = step;
-  const count = COUNTED_ENDS.some((end) => end === until) ? `${messages} ` : "";
+  const count = endsByCounting(step) ? `${messages} ` : "";
   const clauses = [
     `${away.join(" ")} ${way}${step.lagMs ? ` by ${step.lagMs}ms` : ""}`,
     step.isBusy
@@ -171,14 +92,12 @@ export function parseWalk(lines: readonly string[], nodes: readonly string[]): P
   if (problems.length > 0) return { ok: false, problems };
 
   const steps = parsed.filter((one) => typeof one !== "string");
-  return {
-    ok: true,
-    value: { holdMs, steps, isForEachNode, ...(heading.startsWith("slow") && { isSlow: true }) },
-  };
+  const isSlow = heading.startsWith("slow");
+  return { ok: true, value: normalizeWalk({ holdMs, steps, isForEachNode, isSlow }) };
 }
 
 /** Returns the step, or what is wrong with its line. */
-function parseStep(line: string, nodes: readonly string[]): Step | string {
+function parseStep(line: string, nodes: readonly string[]): WalkStep | string {
   const words = STEP.exec(line)?.groups;
   if (words === undefined) return `"${line}": expected ${STEP_FORM}`;
 
@@ -188,9 +107,7 @@ function parseStep(line: string, nodes: readonly string[]): Step | string {
   const when = MOMENTS.find((name) => name === words["when"]);
   const action = when && { name: words["action"]!, node: words["target"]!, when };
   const named = action ? [...restarts, action.node] : restarts;
-  const sides = nodes.length === 1 ? [...nodes, ...nodes] : nodes;
-  const hasEachNode = [...away, ...present].sort().join() === sides.toSorted().join();
-  if (!hasEachNode || named.some((node) => !nodes.includes(node))) {
+  if (!dividesNodes({ away, present }, nodes) || named.some((node) => !nodes.includes(node))) {
     return `"${line}": expected only the nodes ${nodes.join(" ")}, each either at the beginning or after "at"`;
   }
 

@@ -14,7 +14,8 @@ import { LONG_MS } from "../../checker/run/situations.js";
 import { definitionOf, type Fault } from "../../nemesis/fault.js";
 import { drawFaults } from "../../nemesis/schedule/draw-faults.js";
 import { completeGrudge } from "../../nemesis/schedule/grudge.js";
-import type { Instruction, Trial } from "../core/trial.js";
+import type { Instruction, InstructionOf, Trial } from "../core/trial.js";
+import { normalizeWalk, type Sides, type Walk, type WalkStep } from "../core/walk.js";
 import type { RequestKind } from "../workload/generator.js";
 import { RECENT_KEYS } from "../workload/single-requests.js";
 import {
@@ -26,6 +27,7 @@ import {
   FAILOVER_LIMIT_MS,
   inject,
   injectAfterWrite,
+  type Link,
   listLinks,
   NO_LOAD,
   type PlanInput,
@@ -36,12 +38,11 @@ import {
   withHold,
 } from "./cast.js";
 import { describeDraws } from "./drawn-faults.js";
-import { formatWalk, parseWalk, type Sides, type Step, type Walk } from "./walk-text.js";
 import { createNumbering } from "./written-plan.js";
 
 /** A way to take nodes away, or to hinder them. */
 interface Way {
-  readonly faults: (step: Sides & Pick<Step, "lagMs">, holdMs: number) => readonly Fault[];
+  readonly faults: (step: Sides & Pick<WalkStep, "lagMs">, holdMs: number) => readonly Fault[];
   /** The fewest nodes that it takes. Default: 2. */
   readonly nodesMin?: number;
   /** Set if a leader may stay in office although it cannot serve, so that waiting is in vain. */
@@ -55,7 +56,7 @@ interface Way {
 const cutBetween = (...sides: readonly (readonly string[])[]): Fault =>
   cut(completeGrudge(sides), "hold");
 
-const delay = (links: ReturnType<typeof listLinks>, latencyMs = 0): Fault => ({
+const delay = (links: readonly Link[], latencyMs = 0): Fault => ({
   f: "delay",
   links,
   latencyMs,
@@ -70,7 +71,7 @@ const slowDisk = (who: readonly string[], on: keyof typeof SLOW_DISK_MS): Fault 
   failure: { kind: "slow", on, delayMs: SLOW_DISK_MS[on] },
 });
 
-export const WAYS: Record<Step["way"], Way> = {
+export const WAYS: Record<WalkStep["way"], Way> = {
   "cut off": { faults: ({ away, present }) => [cutBetween(away, present)] },
   // The messages on their way are lost, whereas a cut only holds them up.
   disconnected: {
@@ -120,7 +121,10 @@ export const WAYS: Record<Step["way"], Way> = {
   up: { faults: () => [], nodesMin: 1 },
 };
 
-export const RESTARTS: Record<NonNullable<Step["restartAs"]>, (who: readonly string[]) => Fault> = {
+export const RESTARTS: Record<
+  NonNullable<WalkStep["restartAs"]>,
+  (who: readonly string[]) => Fault
+> = {
   restart: (who) => ({ f: "kill", who }),
   "graceful restart": (who) => ({ f: "kill", who, signal: "SIGTERM" }),
   "power failure": cutPower,
@@ -128,7 +132,7 @@ export const RESTARTS: Record<NonNullable<Step["restartAs"]>, (who: readonly str
   downgrade: (who) => ({ f: "upgrade", who, to: "previous" }),
 };
 
-export const changesVersion = ({ restartAs, restarts }: Step): boolean =>
+export const changesVersion = ({ restartAs, restarts }: WalkStep): boolean =>
   restarts.length > 0 && (restartAs === "upgrade" || restartAs === "downgrade");
 
 /** What the end of a step follows from. */
@@ -141,8 +145,7 @@ interface Bounds extends Pick<Cast, "holdMs" | "writesUntilSnapshot"> {
 
 /** What ends a step. */
 interface End {
-  /** No instruction may send "read-latest", because `findStep` counts the steps by it. */
-  readonly actions: (step: Step, bounds: Bounds) => Instruction[];
+  readonly actions: (step: WalkStep, bounds: Bounds) => Instruction[];
   readonly countsMessages?: true;
   /** Set if it needs the requests that only a workload of registers has. */
   readonly needsRegisters?: true;
@@ -167,16 +170,19 @@ export const MANY_WRITES = 100;
 /** The time that a step allows for each of many writes, while other clusters share the machine. */
 const SLOW_WRITE_MS = 32;
 
-const repeat = (request: RequestKind, to: readonly string[], limitMs: number) =>
-  ({ kind: "repeat", request, to, limitMs }) as const;
+const repeat = (
+  request: RequestKind,
+  to: readonly string[],
+  limitMs: number,
+): InstructionOf<"repeat"> => ({ kind: "repeat", request, to, limitMs });
 
-const repeatMany = (count: number, single: ReturnType<typeof repeat>): Instruction => ({
+const repeatMany = (count: number, single: InstructionOf<"repeat">): Instruction => ({
   ...single,
   count,
   withinMs: single.limitMs + SLOW_WRITE_MS * count,
 });
 
-export const ENDS: Record<Step["until"], End> = {
+export const ENDS: Record<WalkStep["until"], End> = {
   write: { actions: ({ present }, { limitMs }) => [repeat("write", present, limitMs)] },
   read: { actions: ({ present }, { limitMs }) => [repeat("read", present, limitMs)] },
   // In a sharded store, one write says nothing about the keys of the absent nodes.
@@ -259,18 +265,47 @@ export function buildWalk(
   walk: Walk,
   cast = withHold(createCast(input, { leader: null }), walk.holdMs),
 ): Trial {
-  const actions = listInstructions(walk, input, cast).map((instruction, turn) =>
+  const { instructions, stepStarts } = listInstructions(walk, input, cast);
+  const actions = instructions.map((instruction, turn) =>
     instruction.kind === "inject"
       ? { ...instruction, fault: applySettings(input, instruction.fault, turn) }
       : instruction,
   );
-  return { name: WALK, isWalk: true, lines: formatWalk(walk), actions };
+  return { name: WALK, purpose: "walk", actions, walk: normalizeWalk(walk), stepStarts };
 }
 
-/** Returns null for another trial, and for a walk of a run that did not record its steps. */
-export function readWalk({ lines }: Trial, { test }: PlanInput): Walk | null {
-  const walk = lines && parseWalk(lines, test.nodes);
-  return walk?.ok ? walk.value : null;
+/**
+ * Gives a trial the instructions of another walk, such as one with only some of its steps. The trial
+ * keeps its purpose, its aims and its time limit. Its faults are not numbered yet.
+ */
+export const rebuildWalk = (trial: Trial, input: PlanInput, walk: Walk): Trial => ({
+  ...trial,
+  ...buildWalk(input, walk),
+  purpose: trial.purpose,
+});
+
+/** The same step with other nodes. `rename` must not give two nodes the same name. */
+export const renameNodes = (step: WalkStep, rename: (node: string) => string): WalkStep => ({
+  ...step,
+  away: step.away.map(rename),
+  present: step.present.map(rename),
+  restarts: step.restarts.map(rename),
+  ...(step.action && { action: { ...step.action, node: rename(step.action.node) } }),
+});
+
+/**
+ * The position in `trial.walk.steps` of the step that has the instruction at this position. Returns null
+ * for the requests before the first step, and if the trial has not recorded where its steps begin.
+ */
+export function findStep({ stepStarts = [] }: Trial, position: number): number | null {
+  const step = stepStarts.findLastIndex((start) => start <= position);
+  return step < 0 ? null : step;
+}
+
+/** The step that injects the fault with this id, by which the history knows it, or null if none does. */
+export function findStepOfFault(trial: Trial, id: string): number | null {
+  const position = trial.actions.findIndex((one) => one.kind === "inject" && one.id === id);
+  return position < 0 ? null : findStep(trial, position);
 }
 
 /** Changes each walk among these trials, and leaves the others as they are. */
@@ -280,11 +315,11 @@ export const changeWalks = (
   change: (walk: Walk, trial: Trial) => Partial<Walk>,
 ): readonly Trial[] =>
   trials.map((trial, i) => {
-    const walk = readWalk(trial, input);
-    if (walk === null) return trial;
+    const { walk } = trial;
+    if (walk === undefined) return trial;
 
-    const changed = buildWalk(input, { ...walk, ...change(walk, trial) });
-    return createNumbering(`w${i + 1}f`)({ ...trial, ...changed });
+    const changed = rebuildWalk(trial, input, { ...walk, ...change(walk, trial) });
+    return createNumbering(`w${i + 1}f`)(changed);
   });
 
 /**
@@ -294,20 +329,14 @@ export const changeWalks = (
 export const listTurns = (trials: readonly Trial[], input: PlanInput): readonly Trial[] =>
   trials.flatMap((trial, place) => {
     const { nodes } = input.test;
-    const walk = readWalk(trial, input);
+    const { walk } = trial;
     if (!walk?.isForEachNode) return trial;
 
     return nodes.map((_, turn) => {
-      const rename = (node: string) => nodes[(nodes.indexOf(node) + turn) % nodes.length]!;
-      const steps = walk.steps.map((step) => ({
-        ...step,
-        away: step.away.map(rename),
-        present: step.present.map(rename),
-        restarts: step.restarts.map(rename),
-        action: step.action && { ...step.action, node: rename(step.action.node) },
-      }));
-      const renamed = buildWalk(input, { ...walk, steps, isForEachNode: false });
-      return createNumbering(`${turn + 1}/w${place + 1}f`)({ ...trial, ...renamed });
+      const rename = (node: string): string => nodes[(nodes.indexOf(node) + turn) % nodes.length]!;
+      const steps = walk.steps.map((step) => renameNodes(step, rename));
+      const renamed = rebuildWalk(trial, input, { ...walk, steps, isForEachNode: false });
+      return createNumbering(`${turn + 1}/w${place + 1}f`)(renamed);
     });
   });
 
@@ -317,7 +346,7 @@ export const listTurns = (trials: readonly Trial[], input: PlanInput): readonly 
  * change its version only once, so such walks get no copy. Returns `trials` itself if none gets one.
  */
 export function addSlowWalks(trials: readonly Trial[], input: PlanInput): readonly Trial[] {
-  const walks = trials.filter((one) => readWalk(one, input)?.steps.some(changesVersion) === false);
+  const walks = trials.filter(({ walk }) => walk?.steps.some(changesVersion) === false);
   const slow = changeWalks(walks, input, () => ({ isSlow: true })).map(createNumbering("slow"));
   return slow.length === 0 ? trials : [...trials, ...slow];
 }
@@ -325,190 +354,303 @@ export function addSlowWalks(trials: readonly Trial[], input: PlanInput): readon
 const AWAIT_RECOVERY: Instruction = { kind: "await-recovery" };
 const COMPETITION: Instruction = { kind: "load", load: { requests: "competing" } };
 
-/** Turns steps into the instructions of a trial. */
-function listInstructions(
-  { steps, isSlow }: Walk,
-  input: PlanInput,
-  cast: Cast,
-): readonly Instruction[] {
+/** The instructions of a walk so far, and the faults that they leave in effect. */
+class Script {
+  readonly instructions: Instruction[] = [];
+  readonly #holdMs: number;
+  /** The ids of the faults that are in effect. */
+  #active: readonly string[] = [];
+
+  constructor(holdMs: number) {
+    this.#holdMs = holdMs;
+  }
+
+  add(...instructions: readonly Instruction[]): void {
+    this.instructions.push(...instructions);
+  }
+
+  /** Converts a share of the hold, such as `ANSWERS`, to milliseconds. */
+  toMs(share: number): number {
+    return Math.ceil(share * this.#holdMs);
+  }
+
+  /** Sends `count` requests, and waits for their answers for at most this share of the hold. */
+  send(request: RequestKind, to: readonly string[], count: number, share: number): void {
+    this.add({ kind: "send", request, to, count, limitMs: this.toMs(share) });
+  }
+
+  /**
+   * Leaves exactly these faults in effect. The new ones begin before the old ones end, so that the
+   * cluster cannot recover in between.
+   */
+  changeTo(faults: readonly Fault[], begin = inject): void {
+    const wanted = new Map(faults.map((fault) => [inject(fault).id, fault]));
+    for (const [id, fault] of wanted) {
+      if (this.#active.includes(id)) continue;
+
+      // A fault that starts its nodes by itself may have to wait for those that are away.
+      const limitMs = definitionOf(fault.f).takesAway === "restarting" ? this.#holdMs : undefined;
+      this.add({ ...begin(fault), ...(limitMs && { limitMs }) });
+    }
+    for (const id of this.#active) {
+      if (!wanted.has(id)) this.add({ kind: "revert", id, limitMs: this.toMs(START) });
+    }
+    this.#active = [...wanted.keys()];
+  }
+
+  /**
+   * Reverts all faults and waits until the cluster serves, unless that has just been done. With `leader`,
+   * that node and the leader then exchange their parts.
+   */
+  recover(leader?: string): void {
+    if (this.instructions.at(-1) !== AWAIT_RECOVERY) this.add(REVERT_ALL, AWAIT_RECOVERY);
+    if (leader !== undefined) this.instructions.splice(-1, 1, { kind: "await-recovery", leader });
+    this.#active = [];
+  }
+}
+
+/** A step, with all that follows from it, from its walk and from the cluster. */
+interface PlannedStep extends WalkStep {
+  /** All nodes of the cluster. */
+  readonly nodes: readonly string[];
+  readonly cast: Cast;
+  readonly bounds: Bounds;
+  readonly walk: Walk;
+  /** The step after this one, or null if this is the last. */
+  readonly next: WalkStep | null;
+  /** The slow links, if the step has any. */
+  readonly delays: readonly Fault[];
+  /** The faults that last for the whole step. They include the delays. */
+  readonly faults: readonly Fault[];
+  /** The nodes that restart. One that is killed or paused for the whole step only changes its version. */
+  readonly restarted: readonly string[];
+  /** The fault that restarts them, or null if there are none. */
+  readonly restart: Fault | null;
+  /** Whether the step has an action with an undo. Such an action may cost its node. */
+  readonly hasUndo: boolean;
+  /** Whether a node comes back without its data, and so needs all the others. */
+  readonly emptiesNode: boolean;
+  /** Whether the absent nodes are paused for a whole takeover, and so get their writes before that. */
+  readonly writesBeforePause: boolean;
+}
+
+interface WalkInstructions {
+  readonly instructions: readonly Instruction[];
+  /** For each step, the position of its first instruction. */
+  readonly stepStarts: readonly number[];
+}
+
+/** Turns the steps of a walk into instructions. Each step has four phases: begin, hold, read and end. */
+function listInstructions(walk: Walk, input: PlanInput, cast: Cast): WalkInstructions {
   const { nodes } = input.test;
-  const { undoable = [] } = input.database.support.faults;
-  const { holdMs, failover, writesUntilSnapshot } = cast;
-  const knownMs = mayFailOver(failover) ? cast.limitMs : holdMs;
-  const takeoverMs = failover ? knownMs : (input.test.recoveryTimeoutMs ?? FAILOVER_LIMIT_MS);
-  const toMs = (share: number): number => Math.ceil(share * holdMs);
+  const script = new Script(cast.holdMs);
 
   // A fault can only lose data that exists, so a write and a change come first. A pass needs a
   // success of each kind of request, so a read follows.
-  const actions: Instruction[] = [
+  script.add(
     NO_LOAD,
     repeat("write", nodes, cast.limitMs),
-    { kind: "send", request: "write", to: nodes, count: 1, limitMs: holdMs },
-    { kind: "send", request: "read", to: nodes, count: 1, limitMs: holdMs },
-  ];
+    { kind: "send", request: "write", to: nodes, count: 1, limitMs: cast.holdMs },
+    { kind: "send", request: "read", to: nodes, count: 1, limitMs: cast.holdMs },
+  );
 
-  // New faults begin before the old ones end, so that the cluster cannot recover in between.
-  let active: readonly string[] = [];
-  const changeTo = (faults: readonly Fault[], begin = inject): void => {
-    const wanted = new Map(faults.map((fault) => [JSON.stringify(fault), fault]));
-    for (const [name, fault] of wanted) {
-      // A fault that starts its nodes by itself may have to wait for those that are away.
-      const limitMs = definitionOf(fault.f).takesAway === "restarting" ? holdMs : undefined;
-      if (!active.includes(name)) actions.push({ ...begin(fault), ...(limitMs && { limitMs }) });
-    }
-    for (const name of active) {
-      if (!wanted.has(name)) actions.push({ kind: "revert", id: name, limitMs: toMs(START) });
-    }
-    active = [...wanted.keys()];
-  };
-
-  const recover = (): void => {
-    if (actions.at(-1) !== AWAIT_RECOVERY) actions.push(REVERT_ALL, AWAIT_RECOVERY);
-    active = [];
-  };
-
-  for (const [i, step] of steps.entries()) {
-    const way = WAYS[step.way];
-    const end = ENDS[step.until];
-    const { away, present, action } = step;
-
-    // A slow action goes on beside the next outages, which is where it is likeliest to do harm. One
-    // with an undo may cost its node, so it overlaps with no outage but that of its own step.
-    const operation: Fault | undefined = action && {
-      f: "action",
-      name: action.name,
-      who: [action.node],
-    };
-    const hasUndo = action !== undefined && undoable.includes(action.name);
-    const operate = (when: NonNullable<Step["action"]>["when"]): void => {
-      if (action?.when !== when) return;
-      if (when === "after" || (when === "before" && hasUndo)) changeTo([]);
-      actions.push({ ...inject(operation!), limitMs: hasUndo ? holdMs : toMs(ANSWERS) });
-      if (!hasUndo) actions.push({ ...revert(operation!), limitMs: 0 });
-    };
-    // A node that restarts without its data needs all the others.
-    const empties =
-      cast.againstKillingAll !== undefined && (step.way === "killed" || step.restarts.length > 0);
-    // A node that is still starting cannot shut down in order, so a whole cluster first recovers.
-    const shutsDown =
-      step.way === "up" && step.restarts.length > 0 && step.restartAs === "graceful restart";
-    if (empties || shutsDown) recover();
-    operate("before");
-
-    // On a link, a later delay takes the place of an earlier one. So the slow links come first.
-    const delays =
-      step.latency === 0 ? [] : [slowLinks({ ...cast, nodes }, nodes, toMs(step.latency))];
-    const faults = [...delays, ...way.faults(step, holdMs)];
-    const isHalted = faults.some(({ f }) => f === "kill" || f === "pause");
-    const who = step.restarts.filter(
-      (node) => !isHalted || present.includes(node) || changesVersion(step),
-    );
-    const restart = who.length === 0 ? null : RESTARTS[step.restartAs ?? "restart"](who);
-
-    // The first election may end in a tie, so there is time for a second.
-    const limitMs = way.isPartial || !mayFailOver(failover) ? holdMs : 2 * holdMs;
-    const writeAtAbsent = {
-      kind: "send",
-      request: "write",
-      to: away,
-      count: step.absentWrites,
-    } as const;
-    // A node that is paused for a whole takeover gets its writes while it can still answer them.
-    const writesFirst = step.until === "takeover" && step.way === "paused and cut off";
-    if (writesFirst) {
-      changeTo(faults.filter(({ f }) => f !== "pause"));
-      actions.push({ ...writeAtAbsent, limitMs: toMs(LOCAL_WRITE) });
-    }
-
-    if (step.isBusy) {
-      // A write that was acknowledged too early is lost only if the fault comes at once. So the
-      // cluster must serve when the restart comes, and again when the outage does.
-      const compete = (): void => void actions.push(repeat("write", nodes, limitMs), COMPETITION);
-      const ongoing = way.comesFirst ? faults : delays;
-      changeTo(ongoing);
-      if (step.way === "lagging") actions.push(...readBothSides(step, limitMs));
-      compete();
-      if (restart !== null) {
-        changeTo([...ongoing, restart], injectAfterWrite);
-        changeTo(ongoing);
-        compete();
-      }
-      changeTo(faults, injectAfterWrite);
-    } else {
-      // A power failure drops only the latest writes, so a whole cluster acknowledges one just before.
-      const hitsAllNodes = step.way === "up" || who.length === nodes.length;
-      const cutsPower = restart !== null && step.restartAs === "power failure" && hitsAllNodes;
-      const leader = step.way === "up" ? undefined : away[0];
-      const slowSyncs = step.hasSlowSyncs ? [slowDisk(leader ? present : nodes, "fsync")] : [];
-      if (cutsPower || step.hasSlowSyncs) {
-        recover();
-        if (step.hasSlowSyncs && leader) actions.splice(-1, 1, { kind: "await-recovery", leader });
-        changeTo(slowSyncs);
-        actions.push(repeat("write-new", [...new Set([...away, ...present])], limitMs));
-      }
-      if (restart !== null) changeTo([...slowSyncs, ...faults, restart]);
-      // A pass needs a request during a fault, and the walk may have no other fault.
-      if (cutsPower || (restart !== null && steps.every((one) => one.way === "up"))) {
-        actions.push({ kind: "send", request: "read", to: who, count: 1, limitMs: toMs(ANSWERS) });
-      }
-      changeTo(faults);
-    }
-
-    if (step.absentWrites > 0 && !writesFirst) actions.push(writeAtAbsent);
-    // A minority may rightly refuse to take over.
-    const mayServe = !way.isPartial && (step.way === "up" || present.length >= away.length);
-    if (isSlow && mayServe && !end.countsMessages && mayFailOver(failover)) {
-      // A node that restarts may need the absent ones, so only without one must every key be served.
-      actions.push({ kind: restart ? "await-takeover" : "await-recovery", limitMs: takeoverMs });
-    }
-    actions.push(...end.actions(step, { holdMs, limitMs, takeoverMs, writesUntilSnapshot }));
-    if (step.isBusy) actions.push(NO_LOAD);
-
-    operate("during");
-
-    // Both sides are asked for the latest write. A paused node finds that request as it wakes up.
-    actions.push({
-      kind: "send",
-      request: "read-latest",
-      to: nodes,
-      count: nodes.length,
-      limitMs: toMs(ARRIVAL),
-    });
-    changeTo(faults.filter(({ f }) => f !== "pause"));
-    if (step.reads > 0) {
-      actions.push({
-        kind: "send",
-        request: "read",
-        to: present,
-        count: step.reads,
-        limitMs: toMs(ANSWERS),
-      });
-    }
-    if (isSlow && (!end.countsMessages || i === steps.length - 1)) {
-      actions.push({ kind: "await-answers" });
-    }
-
-    // The next takeover is measured from a whole cluster, unless these nodes stay away for it.
-    const staysAway = away.every((node) => steps[i + 1]?.away.includes(node));
-    if (step.until === "takeover" || (step.until === "reads and writes" && !staysAway)) recover();
-
-    operate("after");
-    if (hasUndo) {
-      // A node that is no member any more must not answer from its old state.
-      actions.push(repeat("write", present, limitMs), {
-        kind: "send",
-        request: "read",
-        to: away,
-        count: RECENT_KEYS,
-        limitMs: toMs(ANSWERS),
-      });
-      changeTo([]);
-      actions.push(revert(operation!), repeat("write", away, cast.limitMs));
-    }
-    if (hasUndo || empties || changesVersion(step)) recover();
+  const stepStarts: number[] = [];
+  for (const step of planSteps(walk, input, cast)) {
+    stepStarts.push(script.instructions.length);
+    beginStep(script, step);
+    holdStep(script, step);
+    readInStep(script, step);
+    endStep(script, step);
   }
-  return actions;
+  return { instructions: script.instructions, stepStarts };
 }
+
+function planSteps(walk: Walk, input: PlanInput, cast: Cast): readonly PlannedStep[] {
+  const { nodes } = input.test;
+  const { undoable = [] } = input.database.support.faults;
+
+  return walk.steps.map((step, i): PlannedStep => {
+    // On a link, a later delay takes the place of an earlier one. So the slow links come first.
+    const latencyMs = Math.ceil(step.latency * cast.holdMs);
+    const delays = step.latency === 0 ? [] : [slowLinks({ ...cast, nodes }, nodes, latencyMs)];
+    const faults = [...delays, ...WAYS[step.way].faults(step, cast.holdMs)];
+
+    const isHalted = faults.some(({ f }) => f === "kill" || f === "pause");
+    const restarted = step.restarts.filter(
+      (node) => !isHalted || step.present.includes(node) || changesVersion(step),
+    );
+    const stopsNode = step.way === "killed" || step.restarts.length > 0;
+    return {
+      ...step,
+      nodes,
+      cast,
+      bounds: findBounds(step, input, cast),
+      walk,
+      next: walk.steps[i + 1] ?? null,
+      delays,
+      faults,
+      restarted,
+      restart: restarted.length === 0 ? null : RESTARTS[step.restartAs ?? "restart"](restarted),
+      hasUndo: step.action !== undefined && undoable.includes(step.action.name),
+      emptiesNode: stopsNode && cast.againstKillingAll !== undefined,
+      writesBeforePause: step.until === "takeover" && step.way === "paused and cut off",
+    };
+  });
+}
+
+function findBounds({ way }: WalkStep, { test }: PlanInput, cast: Cast): Bounds {
+  const { holdMs, failover, writesUntilSnapshot } = cast;
+  // The first election may end in a tie, so there is time for a second.
+  const limitMs = WAYS[way].isPartial || !mayFailOver(failover) ? holdMs : 2 * holdMs;
+  const knownMs = mayFailOver(failover) ? cast.limitMs : holdMs;
+  const takeoverMs = failover ? knownMs : (test.recoveryTimeoutMs ?? FAILOVER_LIMIT_MS);
+  return { holdMs, limitMs, takeoverMs, writesUntilSnapshot };
+}
+
+/** The first phase restarts nodes, and puts the faults of the step in the place of the earlier ones. */
+function beginStep(script: Script, step: PlannedStep): void {
+  // A node that is still starting cannot shut down in order, so a whole cluster first recovers.
+  const shutsDown =
+    step.way === "up" && step.restarts.length > 0 && step.restartAs === "graceful restart";
+  if (step.emptiesNode || shutsDown) script.recover();
+  if (step.action?.when === "before") startAction(script, step);
+
+  if (step.writesBeforePause) {
+    script.changeTo(dropPauses(step.faults));
+    script.send("write", step.away, step.absentWrites, LOCAL_WRITE);
+  }
+
+  if (step.isBusy) beginUnderLoad(script, step);
+  else beginWithoutLoad(script, step);
+}
+
+/**
+ * A write that was acknowledged too early is lost only if the fault comes at once. So the cluster must
+ * serve competing clients when the restart comes, and again when the outage does.
+ */
+function beginUnderLoad(script: Script, step: PlannedStep): void {
+  const { nodes, faults, delays, restart } = step;
+  const { limitMs } = step.bounds;
+  const competition = [repeat("write", nodes, limitMs), COMPETITION];
+  const ongoing = WAYS[step.way].comesFirst ? faults : delays;
+
+  script.changeTo(ongoing);
+  if (step.way === "lagging") script.add(...readBothSides(step, limitMs));
+  script.add(...competition);
+
+  if (restart !== null) {
+    script.changeTo([...ongoing, restart], injectAfterWrite);
+    script.changeTo(ongoing);
+    script.add(...competition);
+  }
+  script.changeTo(faults, injectAfterWrite);
+}
+
+function beginWithoutLoad(script: Script, step: PlannedStep): void {
+  const { nodes, away, present, faults, restart, restarted, hasSlowSyncs } = step;
+  const hitsAllNodes = step.way === "up" || restarted.length === nodes.length;
+  const cutsPower = restart !== null && step.restartAs === "power failure" && hitsAllNodes;
+
+  // The leader takes the part of the node that is to be away, and its syncs are spared.
+  const leader = hasSlowSyncs && step.way !== "up" ? away[0] : undefined;
+  const slowSyncs = hasSlowSyncs ? [slowDisk(leader ? present : nodes, "fsync")] : [];
+
+  // A power failure drops only the latest writes, so a whole cluster acknowledges one just before.
+  if (cutsPower || hasSlowSyncs) {
+    script.recover(leader);
+    script.changeTo(slowSyncs);
+    script.add(repeat("write-new", [...new Set([...away, ...present])], step.bounds.limitMs));
+  }
+
+  if (restart !== null) {
+    script.changeTo([...slowSyncs, ...faults, restart]);
+    // A pass needs a request during a fault, and the walk may have no other fault.
+    const hasNoOutage = step.walk.steps.every(({ way }) => way === "up");
+    if (cutsPower || hasNoOutage) script.send("read", restarted, 1, ANSWERS);
+  }
+  script.changeTo(faults);
+}
+
+/** The second phase writes to the absent nodes, and keeps the faults for as long as `until` says. */
+function holdStep(script: Script, step: PlannedStep): void {
+  const { away, absentWrites, bounds } = step;
+  if (absentWrites > 0 && !step.writesBeforePause) {
+    script.add({ kind: "send", request: "write", to: away, count: absentWrites });
+  }
+
+  if (step.walk.isSlow && mayAwaitTakeover(step)) {
+    // A node that restarts may need the absent ones, so only without one must every key be served.
+    const kind = step.restart === null ? "await-recovery" : "await-takeover";
+    script.add({ kind, limitMs: bounds.takeoverMs });
+  }
+
+  script.add(...ENDS[step.until].actions(step, bounds));
+  if (step.isBusy) script.add(NO_LOAD);
+  if (step.action?.when === "during") startAction(script, step);
+}
+
+/** A minority may rightly refuse to take over, and a wait would release the messages that a step counts. */
+function mayAwaitTakeover({ way, away, present, until, cast }: PlannedStep): boolean {
+  const mayServe = !WAYS[way].isPartial && (way === "up" || present.length >= away.length);
+  return mayServe && !ENDS[until].countsMessages && mayFailOver(cast.failover);
+}
+
+/** The third phase reads, while the nodes are still away. */
+function readInStep(script: Script, step: PlannedStep): void {
+  const { nodes, present, reads } = step;
+
+  // Both sides are asked for the latest write. A paused node finds that request as it wakes up.
+  script.send("read-latest", nodes, nodes.length, ARRIVAL);
+  script.changeTo(dropPauses(step.faults));
+  if (reads > 0) script.send("read", present, reads, ANSWERS);
+
+  const holdsMessagesForNext = ENDS[step.until].countsMessages === true && step.next !== null;
+  if (step.walk.isSlow && !holdsMessagesForNext) script.add({ kind: "await-answers" });
+}
+
+/** The last phase heals the cluster if that is needed. Otherwise the faults stay until the next step begins. */
+function endStep(script: Script, step: PlannedStep): void {
+  const { away, until, next, hasUndo } = step;
+
+  // The next takeover is measured from a whole cluster, unless these nodes stay away for it.
+  const staysAway = away.every((node) => next?.away.includes(node));
+  if (until === "takeover" || (until === "reads and writes" && !staysAway)) script.recover();
+
+  if (step.action?.when === "after") startAction(script, step);
+  if (hasUndo) undoAction(script, step);
+  if (hasUndo || step.emptiesNode || changesVersion(step)) script.recover();
+}
+
+/**
+ * A slow action goes on beside the next outages, which is where it is likeliest to do harm. One with an
+ * undo may cost its node, so it overlaps with no outage but that of its own step.
+ */
+function startAction(script: Script, { action, hasUndo, bounds }: PlannedStep): void {
+  const { when } = action!;
+  const fault = toFault(action!);
+  if (when === "after" || (when === "before" && hasUndo)) script.changeTo([]);
+
+  script.add({ ...inject(fault), limitMs: hasUndo ? bounds.holdMs : script.toMs(ANSWERS) });
+  if (!hasUndo) script.add({ ...revert(fault), limitMs: 0 });
+}
+
+function undoAction(script: Script, { action, away, present, bounds, cast }: PlannedStep): void {
+  // A node that is no member any more must not answer from its old state.
+  script.add(repeat("write", present, bounds.limitMs));
+  script.send("read", away, RECENT_KEYS, ANSWERS);
+
+  script.changeTo([]);
+  script.add(revert(toFault(action!)), repeat("write", away, cast.limitMs));
+}
+
+const toFault = ({ name, node }: NonNullable<WalkStep["action"]>): Fault => ({
+  f: "action",
+  name,
+  who: [node],
+});
+
+const dropPauses = (faults: readonly Fault[]): readonly Fault[] =>
+  faults.filter(({ f }) => f !== "pause");
 
 /**
  * Asks the smaller side for the latest write, and then the other. If an outage has left that write with
@@ -522,11 +664,6 @@ function readBothSides({ away, present }: Sides, limitMs: number): readonly Inst
     { kind: "send", request: "read-sent", to: many, count: many.length, limitMs },
   ];
 }
-
-/** The number of the step, from 0, in which the instruction of a walk at this position is. */
-export const findStep = ({ actions }: Trial, position: number): number =>
-  actions.slice(0, position).filter((one) => one.kind === "send" && one.request === "read-latest")
-    .length;
 
 /** Gives a fault the signal or the kind of cut that the test asks for. */
 function applySettings(input: PlanInput, fault: Fault, turn: number): Fault {

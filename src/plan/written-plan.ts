@@ -28,6 +28,7 @@ export const createWrittenPlan = (trials: readonly Trial[]): Plan => ({
 /** A schedule is one trial. Its times count from the first operation, so it has no warm-up. */
 export const wrapSchedule = (faults: readonly TimedFault[], forMs: number): Trial => ({
   name: faults.length === 0 ? NO_FAULT : "scheduled faults",
+  purpose: "named",
   actions: toInstructions(faults, forMs),
 });
 

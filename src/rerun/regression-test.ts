@@ -20,6 +20,7 @@ import { writeFileAtomically, writeJson } from "../directory/create-run.js";
 import { RUN_FILES } from "../directory/files.js";
 import type { Failures } from "../directory/run-directory.js";
 import { hasSettings } from "../plan/drawn-faults.js";
+import { formatWalk } from "../plan/walk-text.js";
 
 /** The share of CI runs that would miss the defect if it came back at the measured frequency. */
 const MISS_SHARE = 0.05;
@@ -50,11 +51,16 @@ export async function saveRegressionTest(
   const isPlain = !["kill", "partition"].some((kind) => hasSettings(resolved, kind));
   const last = trials.at(-1)!;
   const name = `${last.name}: ${Object.keys(symptoms).join(", ")}`;
-  const walk = trials.length === 1 && isPlain ? last.lines?.join("\n") : undefined;
+  const walk =
+    trials.length === 1 && isPlain && last.walk ? formatWalk(last.walk).join("\n") : undefined;
   const trialsFile = `${name.replaceAll(/\W+/g, "-")}.json`;
   const aims = SITUATION_IDS.filter((id) => needs.includes(id));
   if (!walk) {
-    writeJson(join(dir, trialsFile), { trials: [...trials.slice(0, -1), { ...last, aims }] });
+    // With aims, a walk no longer only asks whether the other nodes go on.
+    const purpose = last.purpose === "survival" ? "takeovers" : last.purpose;
+    writeJson(join(dir, trialsFile), {
+      trials: [...trials.slice(0, -1), { ...last, purpose, aims }],
+    });
   }
 
   const entry = {

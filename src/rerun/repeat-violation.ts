@@ -19,6 +19,7 @@ import type { TestSpec } from "../core/test-spec.js";
 import {
   estimateDuration,
   hasLoad,
+  isWalk,
   listFaults,
   type PickTrial,
   type Trial,
@@ -91,7 +92,7 @@ export async function repeatViolation(options: RepetitionOptions) {
   // What counts is what the trials went through, and not what they aimed at.
   const trials = resolved
     .written!.slice(0, count)
-    .map((trial) => addWaitingClients({ ...trial, aims: undefined }, resolved.test));
+    .map((trial) => addWaitingClients(dropAims(trial), resolved.test));
   const findLastFault = (operation: number) =>
     history.faults.findLast(({ phase, index }) => phase === "begin" && index < operation)?.fault;
 
@@ -146,6 +147,13 @@ export async function repeatViolation(options: RepetitionOptions) {
   const story = finding && formatReruns(finding.text, tally, logs.listLines(kept!));
   return { ...result, resolved, before, shown, story };
 }
+
+/** Without its aim, the walk of the takeovers only asks whether the other nodes go on. */
+const dropAims = (trial: Trial): Trial => ({
+  ...trial,
+  purpose: trial.purpose === "takeovers" ? "survival" : trial.purpose,
+  aims: undefined,
+});
 
 /** The failed rerun with the shortest story, or else the first that does not count. */
 export function chooseShown(reruns: readonly Rerun[]): Rerun | undefined {
@@ -216,7 +224,7 @@ function addWaitingClients(trial: Trial, { concurrency, nodes, timeoutMs }: Test
       ? { ...instruction, load: { timeout, ...instruction.load } }
       : instruction,
   );
-  return listFaults([trial]).length === 0 || trial.isWalk ? trial : { ...trial, actions };
+  return listFaults([trial]).length === 0 || isWalk(trial) ? trial : { ...trial, actions };
 }
 
 interface RepeatOptions
@@ -282,7 +290,7 @@ function repeatTest(resolved: ResolvedTest, queue: RerunQueue, options: RepeatOp
       seed: (seed + started++) % 2 ** 32,
       nemesis: { ...nemesis, faults, optional: faults },
     };
-    const isQuick = nemesis.search || trials.every(({ isWalk }) => isWalk);
+    const isQuick = nemesis.search || trials.every(isWalk);
     const controls = {
       id: String(started),
       out,

@@ -154,7 +154,7 @@ export async function makeReruns(input: RerunsInput) {
     known.set(digest, series);
     return digest;
   });
-  const measure = memoize((series: Series) => measureSeries(series, resolved));
+  const measure = memoize(measureSeries);
   const compare = (one: string, other: string): number => {
     const a = measure(known.get(one)!);
     const b = measure(known.get(other)!);

@@ -5,9 +5,9 @@ import { subarray } from "fast-check";
 import { mayFailOver } from "../../checker/run/run-record.js";
 import { findStatedFailover } from "../core/database.js";
 import { listFaults, type Trial } from "../core/trial.js";
+import type { WalkStep } from "../core/walk.js";
 import type { PlanInput } from "../plan/cast.js";
-import { changesVersion, changeWalks, findStep, readWalk } from "../plan/walk.js";
-import type { Step } from "../plan/walk-text.js";
+import { changesVersion, changeWalks, findStep } from "../plan/walk.js";
 
 /** The trials of one rerun. */
 export type Series = readonly Trial[];
@@ -23,7 +23,7 @@ interface Part {
 const PROPOSALS_MAX = 12;
 
 /** What a step can do without, apart from its fault. */
-const SIMPLIFICATIONS: readonly Partial<Step>[] = [
+const SIMPLIFICATIONS: readonly Partial<WalkStep>[] = [
   { restarts: [], action: undefined },
   { latency: 0, reads: 0 },
   { absentWrites: 0 },
@@ -43,9 +43,9 @@ export function giveEachNodeTurn(series: Series, input: PlanInput): Series {
   }));
 }
 
-const listParts = (series: Series, input: PlanInput): Part[] =>
+const listParts = (series: Series): Part[] =>
   series.flatMap((trial) => {
-    const steps = readWalk(trial, input)?.steps.keys();
+    const steps = trial.walk?.steps.keys();
     const places = steps ? [...steps] : listFaults([trial]).map(({ id }) => id);
     return places.length > 0 ? places.map((place) => ({ trial, place })) : { trial };
   });
@@ -59,7 +59,7 @@ function keepParts(parts: readonly Part[], series: Series, input: PlanInput): Se
 
   const fewer = trials.map((trial) => {
     const actions = trial.actions.filter((one) => one.kind !== "inject" || has(trial, one.id));
-    return trial.lines ? trial : { ...trial, actions };
+    return trial.walk ? trial : { ...trial, actions };
   });
   return changeWalks(fewer, input, ({ steps }, trial) => ({
     steps: parts.length > 0 ? steps.filter((_, i) => has(trial, i)) : steps.slice(-1),
@@ -67,8 +67,8 @@ function keepParts(parts: readonly Part[], series: Series, input: PlanInput): Se
 }
 
 /** How large a series is, the most important figure first. A request that is repeated until it succeeds counts once. */
-export const measureSeries = (series: Series, input: PlanInput) => ({
-  steps: listParts(series, input).length,
+export const measureSeries = (series: Series) => ({
+  steps: listParts(series).length,
   faults: listFaults(series).length,
   requests: sumBy(
     series.flatMap(({ actions }) => actions),
@@ -85,13 +85,13 @@ export function proposeLikely(
   input: PlanInput,
   lastFaults: readonly string[] = [],
 ): readonly Series[] {
-  const parts = listParts(series, input);
+  const parts = listParts(series);
   const inProof = parts.flatMap(({ trial, place }, index) => {
     const isMeant = trial.actions.some(
       (one, i) =>
         one.kind === "inject" &&
         lastFaults.includes(one.id) &&
-        place === (trial.lines ? findStep(trial, i) : one.id),
+        place === (trial.walk ? findStep(trial, i) : one.id),
     );
     return isMeant ? index : [];
   });
@@ -111,7 +111,7 @@ export function proposeLikely(
 
 /** One group with the fewer steps that fast-check shrinks a series to, and one with simpler steps. */
 export function proposeSmaller(series: Series, input: PlanInput): readonly (readonly Series[])[] {
-  const parts = listParts(series, input);
+  const parts = listParts(series);
   const shrunk = [...subarray(parts).shrink(parts, undefined)];
   // Of a long list, an even sample is enough.
   const distance = Math.ceil(shrunk.length / PROPOSALS_MAX);

@@ -9,7 +9,7 @@ import type { FailedService } from "../../checker/run/run-record.js";
 import { describeFailure } from "../../checker/run/services.js";
 import { effectsOf } from "../../checker/run/tested.js";
 import { createDraw, shuffle } from "../../nemesis/schedule/draw.js";
-import type { Trial } from "../core/trial.js";
+import { isWalk, type Trial } from "../core/trial.js";
 import type { Generator } from "../workload/generator.js";
 import type { Workload } from "../workload/workload.js";
 import { compareReplicas } from "./compare-replicas.js";
@@ -30,12 +30,12 @@ const OLD_KEYS = 20;
  * Reads the keys of the latest trial, and a sample of the older ones. Resolves with whether all
  * reads have succeeded.
  */
-export async function readBack(run: Run, { isWalk }: Trial): Promise<boolean> {
+export async function readBack(run: Run, trial: Trial): Promise<boolean> {
   const { tracker, history, test } = run;
   const older = [...tracker.keys].filter((key) => !tracker.recentKeys.has(key));
   const draw = createDraw(test.seed, tracker.keys.size, "read-back");
   // The sample would have as many requests as a whole walk.
-  const sample = isWalk ? [] : shuffle(older, draw, "keys").slice(0, OLD_KEYS);
+  const sample = isWalk(trial) ? [] : shuffle(older, draw, "keys").slice(0, OLD_KEYS);
   const keys = dropUnreadable(run, [...tracker.recentKeys, ...sample]);
 
   history.record("read-back", null);
@@ -57,7 +57,13 @@ export async function readBack(run: Run, { isWalk }: Trial): Promise<boolean> {
 
   // Reading the keys of all walks once more in the end would take a third of their requests. If this
   // walk has lost any, that is worth it.
-  if (isWalk && isRead && isSettled && damaged.size === 0 && run.workload.walk !== undefined) {
+  if (
+    isWalk(trial) &&
+    isRead &&
+    isSettled &&
+    damaged.size === 0 &&
+    run.workload.walk !== undefined
+  ) {
     const [, ...allButFirst] = tracker.recentKeys;
     for (const key of allButFirst) tracker.settledKeys.add(key);
   }

@@ -22,10 +22,12 @@ import {
   type Instruction,
   type InstructionOf,
   isWait,
+  isWalk,
   type Load,
   listEffects,
   listFaults,
   listRoles,
+  measuresFailover,
   POWER_FAILURE,
   type Trial,
   type TrialResult,
@@ -69,7 +71,7 @@ export interface TrialOutcome extends Pick<TrialResult, "effective" | "outages">
 
 /** Runs one trial. Afterwards all faults are reverted, and the clients have stopped. */
 export async function runTrial(run: Run, trial: Trial): Promise<TrialOutcome> {
-  const { name, family, aims, isWalk } = trial;
+  const { name, family, aims } = trial;
   await awaitEarlierRepairs(run, trial);
   const watches = hasPowerFailure(trial)
     ? await Promise.all(run.system.targets.map(async (target) => target.watchSyncs?.()))
@@ -79,12 +81,19 @@ export async function runTrial(run: Run, trial: Trial): Promise<TrialOutcome> {
   // The faults that must begin. A drawn fault may turn out to be impossible when its time comes,
   // and a trial may end at a recovery.
   const planned =
-    ["random", "search"].includes(run.plan.kind) || isWalk
+    ["random", "search"].includes(run.plan.kind) || isWalk(trial)
       ? []
       : listFaults([trial]).map(({ id }) => id);
   const mayEndEarly = hasInstruction(trial, "await-recovery");
   const faults = mayEndEarly ? planned.slice(0, 1) : planned;
-  run.history.record("trial", { name, family, faults, aims, cast, isWalk });
+  run.history.record("trial", {
+    name,
+    family,
+    faults,
+    aims,
+    cast,
+    isWalk: isWalk(trial) || undefined,
+  });
   run.observer.phase("run", name);
 
   try {
@@ -99,11 +108,8 @@ export async function runTrial(run: Run, trial: Trial): Promise<TrialOutcome> {
  * Resolves with whether it does so within the time of a recovery.
  */
 export const awaitFirstService = async (run: Run): Promise<boolean> =>
-  (await new ActionInterpreter(run, { name: "", actions: [] }, null).run()).hasRecovered;
-
-/** Whether this is a walk that asks how many nodes may be down. */
-export const asksForSurvival = ({ isWalk, measuresFailover, aims }: Trial): boolean =>
-  isWalk === true && measuresFailover === true && aims === undefined;
+  (await new ActionInterpreter(run, { name: "", purpose: "named", actions: [] }, null).run())
+    .hasRecovered;
 
 /** Syncs are watched with strace, which slows the nodes down. So only these trials do it. */
 const hasPowerFailure = (trial: Trial): boolean =>
@@ -211,12 +217,12 @@ class ActionInterpreter {
   /** Whether an operator's action gets another turn, later in this trial or in other walks. */
   #comesAgain(name: string): boolean {
     const rest = { ...this.#trial, actions: this.#trial.actions.slice(this.#position + 1) };
-    return rest.isWalk ?? listFaults([rest]).some(({ fault }) => nameFault(fault) === name);
+    return isWalk(rest) || listFaults([rest]).some(({ fault }) => nameFault(fault) === name);
   }
 
   async run(): Promise<TrialOutcome> {
     const { tracker, prober, time, signal, endTrials } = this.#whole;
-    const { limitMs, isWalk } = this.#trial;
+    const { limitMs } = this.#trial;
     const cancelLimit =
       limitMs === undefined ? null : time.after(limitMs, () => this.#overdue.abort());
     const earlierOutages = tracker.timeline.outages.length;
@@ -230,7 +236,7 @@ class ActionInterpreter {
       }
       await this.#faults.revert("all");
       // After a measurement, as after a walk, single requests show the recovery sooner than a load.
-      const isQuiet = isWalk === true || this.#whole.test.nemesis.onlyMeasures === true;
+      const isQuiet = isWalk(this.#trial) || this.#whole.test.nemesis.onlyMeasures === true;
       const isLight = isQuiet || this.#load.requests === "few";
       this.#setLoad(isLight ? { requests: isQuiet ? "none" : "few" } : {});
 
@@ -275,7 +281,7 @@ class ActionInterpreter {
       this.#position = i;
       if (this.#overdue.signal.aborted) return actions.slice(0, i);
       // Where keys have stayed blocked, the loss of further nodes would measure nothing.
-      const isPointless = this.#hasStalled && this.#trial.measuresFailover;
+      const isPointless = this.#hasStalled && measuresFailover(this.#trial);
       if (isPointless && instruction.kind === "inject") return actions.slice(0, i);
       if (isWait(instruction) || instruction.kind === "repeat") await this.#releaseMessages();
 
@@ -369,7 +375,7 @@ class ActionInterpreter {
     const mustEnd = (): boolean => this.#hasStalled || signal.aborted || tracker.hasFailed;
 
     // Blocked keys are the answer of a walk that asks how many nodes may be down.
-    const isAnswered = this.#hasStalled && asksForSurvival(this.#trial);
+    const isAnswered = this.#hasStalled && this.#trial.purpose === "survival";
     if (!mustEnd()) await this.#waitUnderLoad(this.#awaitKeys({ limitMs, isRequired: true }));
     if (this.#hasStalled && !isAnswered) {
       this.#untested.push({
@@ -382,7 +388,7 @@ class ActionInterpreter {
 
     this.#hasEndedEarly = mustEnd() || this.#lacksNode;
     // A walk that takes each node away once must keep its names.
-    if (this.#hasInjected && !this.#hasEndedEarly && !asksForSurvival(this.#trial)) {
+    if (this.#hasInjected && !this.#hasEndedEarly && this.#trial.purpose !== "survival") {
       this.#names = (await assignRoles(this.#run, this.#trial)).names;
     }
     if (leader !== undefined && !this.#hasEndedEarly) {
@@ -426,7 +432,7 @@ class ActionInterpreter {
   }
 
   async #revert({ id, limitMs }: InstructionOf<"revert">): Promise<void> {
-    if (id === "all" && !this.#trial.isWalk) await probeLastKeys(this.#run);
+    if (id === "all" && !isWalk(this.#trial)) await probeLastKeys(this.#run);
     await this.#within(limitMs, this.#faults.revert(id));
   }
 
@@ -681,15 +687,15 @@ class ActionInterpreter {
       return this.#awaitClients({ ...this.#countWrites(1), timeoutMs, isRequired });
     }
 
-    const measureStarvation = asksForSurvival(this.#trial) ? await watchStarvation(run) : null;
+    const measureStarvation =
+      this.#trial.purpose === "survival" ? await watchStarvation(run) : null;
     const startMs = run.time.nowMs();
     const keys = await probeKeys(run, timeoutMs, (_, wait) => this.#wait(wait));
     if (signal.aborted || tracker.hasFailed) return;
 
     if (timeline.open.length > 0) history.record("keys", keys);
     // Only a walk that measures the failover gives each takeover its whole time.
-    const { isWalk, measuresFailover } = this.#trial;
-    const hadWholeTime = isRequired === true || !isWalk || measuresFailover === true;
+    const hadWholeTime = isRequired === true || this.#trial.purpose !== "walk";
     this.#hasStalled ||= keys.blocked.length > 0 && hadWholeTime;
 
     if (readsWithinMs !== undefined && keys.blocked.length === 0) {

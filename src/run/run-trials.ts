@@ -29,8 +29,11 @@ import {
 import { findStatedFailover } from "../core/database.js";
 import {
   hasUpgrades,
+  insertInstruction,
+  isWalk,
   listEffects,
   listFaults,
+  measuresFailover,
   type PickTrial,
   type ServiceWithout,
   type Trial,
@@ -43,7 +46,7 @@ import { servesEveryKey } from "./probe-keys.js";
 import { PROBE_KEYS } from "./prober.js";
 import { readBack, readBackAll } from "./read-back.js";
 import { beginRun, connectClients, prepareRun, type Run, type RunInput } from "./run-context.js";
-import { asksForSurvival, awaitFirstService, runTrial, type TrialOutcome } from "./run-trial.js";
+import { awaitFirstService, runTrial, type TrialOutcome } from "./run-trial.js";
 import { listHungNodes, restartIfStuck } from "./serving.js";
 import { TrialFaults } from "./trial-faults.js";
 import { ExitWatch, watchLag, watchLeader } from "./watches.js";
@@ -136,7 +139,7 @@ async function runEachTrial(run: Run): Promise<void> {
           `kvtest: ${describeBlocked(stuck)}, so the trial runs once more. If the database has no failover, "failover: never" in its definition says so.`,
         );
       }
-      const later = stuck ? { ...trial, actions: [wait(LONG_MS), ...trial.actions] } : trial;
+      const later = stuck ? insertInstruction(trial, 0, wait(LONG_MS)) : trial;
       outcome = await runTrial(run, createNumbering(`t${done.length + 1}f`)(later));
     }
     done.push({ ...trial, limitMs: undefined, actions: outcome.actions });
@@ -202,7 +205,7 @@ async function runPickedTrials(run: Run, pickTrial: PickTrial): Promise<void> {
       effects: listEffects(outcome.effective),
       aim: countAim(run, trial, outcome),
       failover,
-      ...(asksForSurvival(trial) && (await describeServices(run, outcome))),
+      ...(trial.purpose === "survival" && (await describeServices(run, outcome))),
       isWhole: isRead && !outcome.isCut,
       isLast:
         !isRead ||
@@ -299,8 +302,9 @@ async function tryFirstTakeover(run: Run, trial: Trial): Promise<TrialOutcome> {
 }
 
 /** Whether a situation at which the trial aims has not come about, although nothing is in its way. */
-function hasMissedAim(run: Run, { aims = [], isWalk }: Trial): boolean {
-  const soFar = aims.length > 0 && !isWalk && run.readHistory?.();
+function hasMissedAim(run: Run, trial: Trial): boolean {
+  const { aims = [] } = trial;
+  const soFar = aims.length > 0 && !isWalk(trial) && run.readHistory?.();
   return listMissed(soFar ? countSituations(soFar) : null).some(({ id }) =>
     aims.some((aim) => aim === id),
   );
@@ -337,7 +341,7 @@ async function noteFailover(
   const stuck = findBlocked(trial, outcome);
   // Keys that stay blocked where the trial needs no takeover say nothing about the time of one.
   const isServed = outages.every(({ keys }) => keys.blocked.length === 0);
-  if (stuck === undefined && !(trial.measuresFailover && (isServed || needsTakeover(trial)))) {
+  if (stuck === undefined && !(measuresFailover(trial) && (isServed || needsTakeover(trial)))) {
     return undefined;
   }
 
@@ -359,7 +363,7 @@ async function noteFailover(
     ? owners.length > 0 || (outages.length > 0 && !baseline.canProbeKeys)
     : new Set(outages.flatMap(({ nodes }) => nodes)).size === run.test.nodes.length;
   const isReliable = isConfirmed && !run.signal.aborted && !run.tracker.hasFailed;
-  if (!trial.measuresFailover || !(stuck || isReliable)) return undefined;
+  if (!measuresFailover(trial) || !(stuck || isReliable)) return undefined;
 
   observer.measured({ failover });
   return failover;

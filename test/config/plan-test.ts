@@ -14,6 +14,7 @@ import {
   isWait,
   listFaults,
   type Measured,
+  measuresFailover,
   type Trial,
 } from "../../src/core/trial.js";
 import type { GivenOptions } from "../../src/option.js";
@@ -72,7 +73,7 @@ export async function unfoldPlan(
   let next = await plan.next();
   while (next.done !== true) {
     trials.push(next.value);
-    if (next.value.measuresFailover) failover = measured;
+    if (measuresFailover(next.value)) failover = measured;
     const effective = listFaults([next.value]).flatMap(({ fault }) =>
       idle.includes(fault.f) ? [] : fault,
     );

@@ -45,8 +45,36 @@ test.each([
   ],
   [{ until: "recovery" }, { kind: "await-recovery" }],
 ])("the action %j is read like %j", (earlier, action) => {
-  const expected = { ok: true, value: [{ name: "t", actions: [action] }] };
+  const expected = { ok: true, value: [{ name: "t", purpose: "named", actions: [action] }] };
   expect([parse(earlier), parse(action)]).toEqual([expected, expected]);
+});
+
+const actions = [{ kind: "sleep", ms: 9 }];
+const parseFields = (fields: object) =>
+  parseTrials({ trials: [{ name: "t", actions, ...fields }] }, ["n1", "n2"]);
+
+test.each([
+  [{}, "named"],
+  [{ measuresFailover: true, aims: ["all-served"] }, "failover"],
+  [{ isWalk: true }, "walk"],
+  [{ isWalk: true, aims: ["all-down"] }, "walk"],
+  [{ isWalk: true, measuresFailover: true, aims: ["all-served"] }, "takeovers"],
+  [{ isWalk: true, measuresFailover: true }, "survival"],
+])("a trial with %j has the purpose %s", (flags, purpose) => {
+  expect(parseFields(flags)).toMatchObject({ ok: true, value: [{ purpose }] });
+});
+
+test("the lines of a walk become its steps, and without them it still runs", () => {
+  const lines = ["walk with waits of 9ms", "n1 killed, until read at n2", "again for each node"];
+  const step = { away: ["n1"], way: "killed", until: "read", present: ["n2"] };
+
+  expect(parseFields({ isWalk: true, lines })).toMatchObject({
+    value: [{ walk: { holdMs: 9, steps: [step], isForEachNode: true } }],
+  });
+  expect(parseFields({ isWalk: true, lines: ["n1 asleep"] })).toEqual({
+    ok: true,
+    value: [{ name: "t", purpose: "walk", actions }],
+  });
 });
 
 test("a wrong action is refused with its field", () => {

@@ -4,6 +4,7 @@ import { readdirSync } from "node:fs";
 import { basename } from "node:path";
 import { expect, test } from "vitest";
 import { createPlan } from "../../src/config/choose-plan.js";
+import { isWalk } from "../../src/core/trial.js";
 import { readConfig } from "../../src/directory/run-directory.js";
 import { runResolvedTest } from "../../src/harness/run-test.js";
 import { repeatViolation } from "../../src/rerun/repeat-violation.js";
@@ -21,7 +22,7 @@ test("walks shrink to a few steps, which show the bug and which the correct stor
     trials: "walk",
   };
   const broken = planReference({ ...options, set: { bug: "raft-no-read-index" } });
-  const resolved = { ...broken, written: createPlan(broken).known.filter(({ isWalk }) => isWalk) };
+  const resolved = { ...broken, written: createPlan(broken).known.filter(isWalk) };
   const { dir, violations } = await runResolvedTest(resolved, { out: freshDir() });
 
   const events = violations[0]!.story!.steps.flatMap((step) => step.events);
@@ -38,7 +39,7 @@ test("walks shrink to a few steps, which show the bug and which the correct stor
     signal: new AbortController().signal,
     warning: expect.unreachable,
   });
-  expect(measureSeries(series, broken).steps).toBeLessThanOrEqual(2);
+  expect(measureSeries(series).steps).toBeLessThanOrEqual(2);
 
   // Only the rerun that tells the story keeps its folder. Each cluster has had the next seed.
   const id = basename(shown!.summary!.dir!);

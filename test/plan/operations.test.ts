@@ -5,7 +5,7 @@ import { listSubjects } from "../../src/config/further-tests.js";
 import { loadSuite } from "../../src/config/suite.js";
 import { listFaults, type Trial } from "../../src/core/trial.js";
 import { drawTrial, listShares } from "../../src/plan/shares.js";
-import { buildWalk, readWalk } from "../../src/plan/walk.js";
+import { buildWalk } from "../../src/plan/walk.js";
 import { project } from "../cli/suite-project.js";
 import { hideFolders } from "../support/wording.js";
 
@@ -74,19 +74,19 @@ test("a pass says that snapshots may not have been tested, unless the definition
   expect((await load({ writesUntilSnapshot: 50 })).untested).toEqual([]);
 });
 
-test("walks have each action before, during and after outages, and their lines give the same walk", async () => {
+test("walks have each action before, during and after outages, and their steps give the same walk", async () => {
   const { resolved, walks } = await drawWalks({ actions: ACTIONS });
-  const steps = walks.flatMap((walk) => readWalk(walk, resolved)!.steps);
+  const steps = walks.flatMap(({ walk }) => walk!.steps);
   expect(
     new Set(steps.flatMap(({ action }) => (action ? action.name + action.when : []))).size,
   ).toBe(6);
-  for (const walk of walks) expect(buildWalk(resolved, readWalk(walk, resolved)!)).toEqual(walk);
+  for (const trial of walks) expect(buildWalk(resolved, trial.walk!)).toEqual(trial);
 });
 
 test("a member is removed only while it is away, and is back before the next step", async () => {
-  const { resolved, walks } = await drawWalks({ actions: { replace: ACTIONS.replace } });
+  const { walks } = await drawWalks({ actions: { replace: ACTIONS.replace } });
   for (const walk of walks) {
-    for (const { action, away } of readWalk(walk, resolved)!.steps) {
+    for (const { action, away } of walk.walk!.steps) {
       if (action) expect(away).toContain(action.node);
     }
 

@@ -91,7 +91,7 @@ longTest("a long run has the situations that matter in a replicated log", async 
     expect(names).toMatch(name);
   }
   expect(
-    trials.some(({ lines }) => lines?.join().includes("until snapshot")),
+    trials.some(({ walk }) => walk?.steps.some(({ until }) => until === "snapshot")),
     "a node misses many writes",
   ).toBe(true);
 });
@@ -100,8 +100,8 @@ longTest(
   "on real nodes, whose settings are drawn, a walk begins with enough writes for a snapshot",
   async () => {
     const trials = await drawAll(await planStore({}, { nemesis: "kill", timeLimit: 100 }), 1000);
-    const firstEnds = trials.flatMap(({ lines }) => lines?.[1]?.match(/until [a-z ]+ at/) ?? []);
-    expect(new Set(firstEnds)).toEqual(new Set(["until many writes at"]));
+    const firstEnds = trials.flatMap(({ walk }) => walk?.steps[0]!.until ?? []);
+    expect(new Set(firstEnds)).toEqual(new Set(["many writes"]));
   },
 );
 
@@ -204,7 +204,9 @@ longTest("--like and --faults repeat the trials that a run has drawn", async () 
 });
 
 test("the shortest series has only the trials that a violation needs", async () => {
-  const trials = "abcdefg".split("").map((name): Trial => ({ name, actions: [wait(9)] }));
+  const trials = "abcdefg"
+    .split("")
+    .map((name): Trial => ({ name, purpose: "named", actions: [wait(9)] }));
   const nameTrials = (series: readonly Trial[]) => series.map(({ name }) => name).join("");
   const shorten = async (needed: RegExp) => {
     const rerun = (one: readonly Trial[]) => (needed.test(nameTrials(one)) ? "l" : "p");

@@ -5,10 +5,13 @@ import { beforeAll, expect, test } from "vitest";
 import type { Fault } from "../../nemesis/fault.js";
 import type { ResolvedTest } from "../../src/core/resolved-test.js";
 import { listEffects, listFaults, type Trial } from "../../src/core/trial.js";
+import type { WalkStep } from "../../src/core/walk.js";
+import { parseTrials } from "../../src/directory/config-file.js";
 import { createCast, REVERT_ALL } from "../../src/plan/cast.js";
 import { drawWalk, listMixes, MIXES } from "../../src/plan/mixes.js";
-import { buildWalk, listTurns, readWalk } from "../../src/plan/walk.js";
-import { formatWalk, type Step } from "../../src/plan/walk-text.js";
+import { buildWalk, findStep, listTurns } from "../../src/plan/walk.js";
+import { formatWalk, parseWalk } from "../../src/plan/walk-text.js";
+import { createNumbering } from "../../src/plan/written-plan.js";
 import { rounds } from "../support/rounds.js";
 import { planStore } from "./plan-store.js";
 
@@ -63,8 +66,8 @@ const between = (a: readonly string[], b: readonly string[]) => [
 ];
 
 /** The model: the condition that the words of a step describe. */
-function describeStep({ way, away, present }: Step): Condition {
-  const cuts: { readonly [way in Step["way"]]?: readonly string[] } = {
+function describeStep({ way, away, present }: WalkStep): Condition {
+  const cuts: { readonly [way in WalkStep["way"]]?: readonly string[] } = {
     "cut off": between(away, present),
     disconnected: between(away, present),
     "paused and cut off": between(away, present),
@@ -115,9 +118,9 @@ function replay({ actions }: Trial) {
 }
 
 test("each step leaves the cluster as its words say, and restarts the nodes that it names", () => {
-  forAllWalks((walk, resolved) => {
-    const { steps } = readWalk(walk, resolved)!;
-    const replayed = replay(walk);
+  forAllWalks((trial) => {
+    const { steps } = trial.walk!;
+    const replayed = replay(trial);
     expect(replayed.map(({ condition }) => condition)).toEqual(steps.map(describeStep));
 
     for (const [i, step] of steps.entries()) {
@@ -133,21 +136,44 @@ test("each step leaves the cluster as its words say, and restarts the nodes that
   });
 });
 
-test("the lines of a walk give the same walk again", () => {
-  forAllWalks((walk, resolved) => {
-    expect(buildWalk(resolved, readWalk(walk, resolved)!)).toEqual(walk);
+test("the steps of a walk give the same walk again, also from its lines", () => {
+  forAllWalks((trial, resolved) => {
+    const parsed = parseWalk(formatWalk(trial.walk!), resolved.test.nodes);
+    expect(parsed).toEqual({ ok: true, value: trial.walk });
+    expect(buildWalk(resolved, trial.walk!)).toEqual(trial);
+  });
+});
+
+test("a walk of each mix is read from its file as it was written", () => {
+  for (const [number, resolved] of tests.entries()) {
+    const cast = createCast(resolved, { leader: null });
+    const trials = listMixes(resolved)
+      .map(({ name: mix }) => drawWalk(resolved, cast, { mix, number }))
+      .map(createNumbering());
+    const file: unknown = JSON.parse(JSON.stringify({ trials }));
+    expect(parseTrials(file, resolved.test.nodes)).toEqual({ ok: true, value: trials });
+  }
+});
+
+test("each step has one read of the latest write, and the first requests belong to no step", () => {
+  forAllWalks((trial) => {
+    const stepsOfReads = trial.actions.flatMap((one, position) =>
+      one.kind === "send" && one.request === "read-latest" ? [findStep(trial, position)] : [],
+    );
+    expect(stepsOfReads).toEqual([...trial.walk!.steps.keys()]);
+    expect([findStep(trial, 3), findStep(trial, 4)]).toEqual([null, 0]);
   });
 });
 
 test("a walk for each node is the same walk with the names of all nodes shifted", () => {
-  forAllWalks((walk, resolved) => {
+  forAllWalks((trial, resolved) => {
     const { nodes } = resolved.test;
-    const lines = formatWalk({ ...readWalk(walk, resolved)!, isForEachNode: true });
+    const walk = { ...trial.walk!, isForEachNode: true };
     const shift = (line: string, turn: number): string =>
       line.replaceAll(/\bn(\d)\b/g, (_, number) => nodes[(number - 1 + turn) % nodes.length]!);
 
-    expect(listTurns([{ ...walk, lines }], resolved).map((one) => one.lines)).toEqual(
-      nodes.map((_, turn) => walk.lines!.map((line) => shift(line, turn))),
+    expect(listTurns([{ ...trial, walk }], resolved).map((one) => formatWalk(one.walk!))).toEqual(
+      nodes.map((_, turn) => formatWalk(trial.walk!).map((line) => shift(line, turn))),
     );
   });
 });
@@ -169,8 +195,8 @@ test("the second try at a situation takes another node away than the first", () 
     const cast = createCast(resolved, { leader: null });
     const property = fc.property(fc.nat(1000), (first) => {
       const [one, other] = [first, first + 1].map((number) => {
-        const walk = drawWalk(resolved, cast, { mix: "bulk", number, isAimed: true });
-        return walk.lines!.find((line) => line.includes("until snapshot"))!.match(/n\d/)![0];
+        const { walk } = drawWalk(resolved, cast, { mix: "bulk", number, isAimed: true });
+        return walk!.steps.find(({ until }) => until === "snapshot")!.away[0];
       });
       expect(other).not.toBe(one);
     });

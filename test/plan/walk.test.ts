@@ -7,6 +7,7 @@ import type { ResolvedTest } from "../../src/core/resolved-test.js";
 import {
   type Instruction,
   isPlainWalk,
+  isWalk,
   listFaults,
   type Trial,
   UNCOUNTED_MESSAGES,
@@ -15,7 +16,7 @@ import { findReached } from "../../src/diagnosis/outline.js";
 import { runResolvedTest } from "../../src/harness/run-test.js";
 import { createCast } from "../../src/plan/cast.js";
 import { drawWalk, listMixes, type MixName } from "../../src/plan/mixes.js";
-import { buildWalk, readWalk } from "../../src/plan/walk.js";
+import { buildWalk } from "../../src/plan/walk.js";
 import { parseWalk } from "../../src/plan/walk-text.js";
 import { planReference, unfoldPlan } from "../config/plan-test.js";
 import { longTest } from "../support/long-tests.js";
@@ -32,6 +33,8 @@ function drawWalks(resolved: ResolvedTest, only?: MixName, failoverMs = 1000): r
 }
 
 const listInstructions = (walks: readonly Trial[]) => walks.flatMap(({ actions }) => actions);
+const listEnds = (walks: readonly Trial[]) =>
+  walks.flatMap(({ walk }) => walk!.steps.map(({ until }) => until));
 const listKinds = (walks: readonly Trial[]): string =>
   [...new Set(listFaults(walks).map(({ fault }) => fault.f))].sort().join();
 
@@ -58,7 +61,7 @@ test.each(["pause", "kill", "partition,pause", "delay,kill,partition,pause"])(
   async (nemesis) => {
     const resolved = await planStore({}, { nemesis, trials: "all" });
     const walks = drawWalks(resolved);
-    const ofRun = createPlan(resolved).known.filter(({ isWalk }) => isWalk);
+    const ofRun = createPlan(resolved).known.filter(isWalk);
     expect([listKinds(walks), listKinds(ofRun)]).toEqual([nemesis, nemesis]);
     expect(listInstructions(walks).some((one) => one.kind === "pass")).toBe(
       nemesis.includes("partition"),
@@ -124,7 +127,7 @@ test.each([
   [1000, false],
 ])("with a snapshot after %d writes, some steps have enough for one: %s", async (writes, has) => {
   const walks = drawWalks(await planStore({ writesUntilSnapshot: writes }), "usual");
-  expect(walks.some(({ lines }) => lines!.join().includes("until many writes"))).toBe(has);
+  expect(listEnds(walks).includes("many writes")).toBe(has);
 });
 
 test("with early snapshots, every mix has steps of that many writes, and restarts after them", async () => {
@@ -134,7 +137,7 @@ test("with early snapshots, every mix has steps of that many writes, and restart
     for (const { actions } of walks) {
       expect(actions, name).toContainEqual(expect.objectContaining({ kind: "repeat", count: 37 }));
     }
-    const steps = walks.map((walk) => readWalk(walk, resolved)!.steps[1]!);
+    const steps = walks.map(({ walk }) => walk!.steps[1]!);
     expect(new Set(steps.map(({ restarts }) => restarts.length)), name).toContain(3);
   }
 });
@@ -190,7 +193,7 @@ test("a step has time for a slow failover, unless it is meant to last only a mom
   const short = listInstructions(walks).filter(
     (one) => (one.kind === "repeat" || one.kind === "pass") && one.limitMs <= 15_000,
   );
-  const moments = walks.flatMap(({ lines }) => lines!).filter((line) => line.includes("a moment"));
+  const moments = listEnds(walks).filter((until) => until === "a moment");
   expect(short).toHaveLength(moments.length);
 });
 
@@ -264,12 +267,12 @@ test("a walk whose requests mostly go to an absent node still has a verdict", as
   const judge = async (more: Partial<Trial>) =>
     (
       await runResolvedTest(
-        { ...resolved, written: [{ name: "t", actions, ...more }] },
+        { ...resolved, written: [{ name: "t", purpose: "named", actions, ...more }] },
         { out: null },
       )
     ).verdict;
 
-  expect((await judge({ isWalk: true })).status).toBe("valid");
+  expect((await judge({ purpose: "walk" })).status).toBe("valid");
   expect((await judge({})).because).toMatch(/only 1 of \d+ operations succeeded/);
 });
 

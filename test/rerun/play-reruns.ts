@@ -9,7 +9,9 @@ import type { Series } from "../../src/rerun/shrink.js";
 import type { RunSummary } from "../../src/search/records.js";
 import { planReference } from "../config/plan-test.js";
 
-export const TRIALS = ["a", "b", "c", "d"].map((name): Trial => ({ name, actions: [wait(9)] }));
+export const TRIALS = ["a", "b", "c", "d"].map(
+  (name): Trial => ({ name, purpose: "named", actions: [wait(9)] }),
+);
 export const PLANNED = planReference({ simulate: true, mode: "raft", nodes: 3 });
 
 const RESULTS = { l: "failed", s: "failed", p: "passed", m: "missed", u: "unknown" } as const;

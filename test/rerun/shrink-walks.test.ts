@@ -3,7 +3,8 @@
 import { expect, test } from "vitest";
 import { draw } from "../../checker/base/random.js";
 import { listFaults, type Trial } from "../../src/core/trial.js";
-import { addSlowWalks, readWalk } from "../../src/plan/walk.js";
+import { addSlowWalks } from "../../src/plan/walk.js";
+import { formatStep, formatWalk } from "../../src/plan/walk-text.js";
 import type { RerunProgress } from "../../src/rerun/reruns.js";
 import { proposeLikely, type Series } from "../../src/rerun/shrink.js";
 import { planReference } from "../config/plan-test.js";
@@ -25,7 +26,7 @@ const planWalk = (steps: readonly string[]): Series =>
     nodes: 3,
     faults: ["walk with waits of 1000ms", ...steps].join(";"),
   }).written!;
-const listSteps = (series: Series) => series[0]!.lines!.filter((line) => line.includes("until"));
+const listSteps = (series: Series) => series[0]!.walk!.steps.map(formatStep);
 const hasDefect = (series: Series): boolean =>
   /n1 cut off[^;]*to it.*n2 killed/.test(listSteps(series).join(";"));
 
@@ -61,7 +62,7 @@ test("if the shortest walk is rare, the whole one confirms the fix, with no more
   const rerun = (series: Series): string =>
     count++ === 0 || listSteps(series).join() === STEPS.join() ? "l" : "p";
   const { measured: before } = await play("", { ...WALK, clusters: 1, rerun });
-  expect(before!.trials[0]!.lines!.slice(1)).toEqual([...STEPS, "again for each node"]);
+  expect(formatWalk(before!.trials[0]!.walk!).slice(1)).toEqual([...STEPS, "again for each node"]);
 
   const shown: RerunProgress[] = [];
   const { status } = await play("p", { ...WALK, before, onProgress: (one) => shown.push(one) });
@@ -85,7 +86,7 @@ test("a slow copy of a walk waits for the takeover, and then for its answers, be
   expect(listKinds(slow!).join(" ")).toBe(
     "inject await-recovery await-answers inject revert await-recovery revert await-answers",
   );
-  expect(readWalk(slow!, PLANNED)!.isSlow).toBe(true);
+  expect(slow!.walk!.isSlow).toBe(true);
 });
 
 test("a slow copy does not wait for a minority to take over, since a correct one never does", () => {

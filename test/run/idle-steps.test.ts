@@ -33,7 +33,13 @@ async function runFaults(faults: readonly Fault[]) {
     }),
     { nodes: "2", rate: "50", workload: "register" },
     {
-      trials: [{ name: "steps", actions: [{ kind: "await-writes", count: 5 }, ...actions] }],
+      trials: [
+        {
+          name: "steps",
+          purpose: "named",
+          actions: [{ kind: "await-writes", count: 5 }, ...actions],
+        },
+      ],
       fields: { failover: "never", edgeCases: [], scans: false },
       system: () => system,
     },

@@ -7,7 +7,7 @@ import { runService, sleep } from "./virtual-service.js";
 
 const WRITE_AT_N3: Trial = {
   name: "one write",
-  isWalk: true,
+  purpose: "walk",
   actions: [
     { kind: "load", load: { requests: "none" } },
     { kind: "send", request: "write", to: ["n3"], count: 1, limitMs: 100 },

@@ -20,7 +20,7 @@ async function testStore(circumstances: Parameters<typeof runService>[2]) {
     client,
     { nodes: "3", ...load, set, expect: "converges" },
     {
-      trials: [{ name: "load", actions: [wait(3000)] }],
+      trials: [{ name: "load", purpose: "named", actions: [wait(3000)] }],
       fields: { edgeCases: [] },
       ...circumstances,
     },

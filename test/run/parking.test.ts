@@ -19,7 +19,7 @@ import { longTest } from "../support/long-tests.js";
 import { rounds } from "../support/rounds.js";
 import { type Library, runService } from "./virtual-service.js";
 
-const TRIAL: Trial = { name: "first", actions: [wait(2000)] };
+const TRIAL: Trial = { name: "first", purpose: "named", actions: [wait(2000)] };
 /** The store works until shortly before the end of the trial. */
 const HEALTHY_S = 1.8;
 
@@ -189,6 +189,7 @@ longTest("a slow recovery passes with its time, and may take what the user expec
 const KILL = { f: "kill", who: ["n1"] } as const;
 const WITH_RECOVERY = createNumbering()({
   name: "restart",
+  purpose: "named",
   actions: [wait(2000), inject(KILL), wait(100), REVERT_ALL, { kind: "await-recovery" }, wait(500)],
 });
 

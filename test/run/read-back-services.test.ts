@@ -16,7 +16,7 @@ import { hideNumbers } from "../support/wording.js";
 import { type Library, runService, sleep } from "./virtual-service.js";
 
 const TRIALS = ["first", "second", "third"].map(
-  (name): Trial => ({ name, actions: [wait(10_000)] }),
+  (name): Trial => ({ name, purpose: "named", actions: [wait(10_000)] }),
 );
 /** A time during the second trial. */
 const LOSS_MS = 18_000;

@@ -14,9 +14,10 @@ import { planReference } from "../config/plan-test.js";
 import { longTest, oneIn } from "../support/long-tests.js";
 import { runService, sleep } from "./virtual-service.js";
 
-const CALM: Trial = { name: "calm", actions: [wait(1000)] };
+const CALM: Trial = { name: "calm", purpose: "named", actions: [wait(1000)] };
 const KILL: Trial = {
   name: "leader killed",
+  purpose: "named",
   actions: [
     wait(500),
     { kind: "inject", fault: { f: "kill", who: "leader" }, id: "f1", forMs: 2000 },

@@ -8,7 +8,7 @@ import { longTest } from "../support/long-tests.js";
 import { createLyingStore } from "./lying-store.js";
 import { type Library, runService } from "./virtual-service.js";
 
-const TRIAL: Trial = { name: "first", actions: [wait(5000)] };
+const TRIAL: Trial = { name: "first", purpose: "named", actions: [wait(5000)] };
 
 /** `fails` gets the name of a method or of a step, and the time. `phase` is that of the run. */
 async function judge(

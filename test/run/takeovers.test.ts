@@ -232,7 +232,7 @@ test("a trial from a file that misses its aim runs once more, and is then no pas
   const resolved = planReference({ mode: "raft", nodes: 3, simulate: true, rate: 100 });
   const pause = { kind: "inject", fault: { f: "pause", who: ["n1"] }, id: "f1" } as const;
   const actions = [{ kind: "await-writes", count: 20 }, pause, { kind: "sleep", ms: 50 }] as const;
-  const written = [{ name: "short pause", aims: ["failover"], actions }] as const;
+  const written = [{ name: "short pause", purpose: "named", aims: ["failover"], actions }] as const;
 
   const { history, verdict } = await runResolvedTest({ ...resolved, written }, { out: null });
 

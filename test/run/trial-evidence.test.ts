@@ -38,7 +38,12 @@ async function runTrial(mode: string, trial: Trial, wrap?: SimulationSettings["w
 }
 
 test("a leader counts as hit if it was found, and not if it was guessed", async () => {
-  const trial: Trial = { name: "leader paused", hasRoles: true, actions: pause("leader") };
+  const trial: Trial = {
+    name: "leader paused",
+    purpose: "named",
+    hasRoles: true,
+    actions: pause("leader"),
+  };
 
   const led = await runTrial("raft", trial);
   expect(led("trial")).toMatchObject({ cast: { role: "leader", isConfirmed: true } });
@@ -58,7 +63,12 @@ test("a leader counts as hit if it was found, and not if it was guessed", async 
 });
 
 test("the trial of the leader hits the node that leads, whichever that is", async () => {
-  const trial: Trial = { name: "leader paused", hasRoles: true, actions: pause("leader") };
+  const trial: Trial = {
+    name: "leader paused",
+    purpose: "named",
+    hasRoles: true,
+    actions: pause("leader"),
+  };
   const leaders = new Set<unknown>();
 
   for (const seed of [1, 2, 3]) {
@@ -78,7 +88,7 @@ async function runActions(
   options: object = {},
   trial?: Partial<Trial>,
 ) {
-  const written = [createNumbering()({ name: "outages", actions, ...trial })];
+  const written = [createNumbering()({ name: "outages", purpose: "named", actions, ...trial })];
   const events = await simulateEvents({
     ...planReference({ ...SMALL, mode: "abd", ...options }),
     written,
@@ -130,7 +140,7 @@ test("the slowest outage is the measured failover", async () => {
   const { events, find } = await runActions(
     actions,
     { mode: "raft" },
-    { hasRoles: true, measuresFailover: true },
+    { hasRoles: true, purpose: "failover" },
   );
   const times = listOutages(pairEvents(events)).map(({ keys }) => findFailoverMs(keys)!);
 
@@ -239,7 +249,7 @@ test("without probes, an outage in which no write succeeds is no failover", asyn
   const find = await runTrial("abd", {
     name: "away",
     aims: ["all-served"],
-    measuresFailover: true,
+    purpose: "failover",
     actions,
   });
 

@@ -1,0 +1,200 @@
+/**
+ * A walk as plain data: a list of steps, each of which takes some nodes away. `plan/walk.ts` turns it
+ * into instructions, and `plan/walk-text.ts` into lines.
+ */
+
+import * as z from "zod";
+import { oneOf } from "../../nemesis/schedule/fault-params.js";
+import { NAME } from "../../nemesis/schedule/target-fields.js";
+
+export const WAY_NAMES = [
+  "cut off",
+  "disconnected",
+  "killed",
+  "paused",
+  "paused and cut off",
+  "cannot send",
+  "cannot receive",
+  "cut off from one",
+  "split from as many",
+  "lagging",
+  "answering late",
+  "with slow disks",
+  "up",
+] as const;
+
+export const SERVED_ENDS = [
+  "write",
+  "read",
+  "every key",
+  "takeover",
+  "reads and writes",
+  "many writes",
+  "snapshot",
+  "unusual values",
+  "read-back",
+  "a moment",
+  "timers",
+] as const;
+export const COUNTED_ENDS = ["messages after a silence", "messages after a write"] as const;
+export const END_NAMES = [...SERVED_ENDS, ...COUNTED_ENDS];
+
+/** Latency stretches an election, so that requests and faults arrive within it. */
+export const LATENCIES = { "slow links": 0.005, "very slow links": 0.02 };
+
+export const RESTART_NAMES = [
+  "restart",
+  "graceful restart",
+  "power failure",
+  "upgrade",
+  "downgrade",
+] as const;
+
+export const MOMENTS = ["before", "during", "after"] as const;
+
+/** With the test, this is all that it takes to build the instructions of a walk. */
+export interface Walk {
+  /** The time in which the timeouts of the cluster expire. All times of the walk follow from it. */
+  readonly holdMs: number;
+  readonly steps: readonly WalkStep[];
+  /** Set if the steps are repeated until each node has had the part of each other. */
+  readonly isForEachNode?: boolean;
+  /** Set if each step lasts until the others have taken over, and its requests are answered or timed out. */
+  readonly isSlow?: boolean;
+}
+
+export interface WalkStep extends Sides {
+  readonly way: (typeof WAY_NAMES)[number];
+  /** The latency to nodes that are "lagging". Default: none. */
+  readonly lagMs?: number;
+  /** Whether clients compete, so that the step begins right after an acknowledgement. Default: no. */
+  readonly isBusy?: boolean;
+  /**
+   * Whether syncs are slow from before a write until the restart. If the step takes a node away, the
+   * leader has its part, and only the present nodes are slow. Default: no.
+   */
+  readonly hasSlowSyncs?: boolean;
+  /** The nodes that are killed and started again when the step begins. */
+  readonly restarts: readonly string[];
+  /** What happens to them. Default: "restart". */
+  readonly restartAs?: (typeof RESTART_NAMES)[number];
+  /** An operator's action, and when it begins in relation to the outage. Default: none. */
+  readonly action?: {
+    readonly name: string;
+    readonly node: string;
+    readonly when: (typeof MOMENTS)[number];
+  };
+  /** The latency of all links, as a share of `Walk.holdMs`. */
+  readonly latency: number;
+  /** So many writes go to the absent nodes. Their answers may come in a later step. */
+  readonly absentWrites: number;
+  readonly until: (typeof END_NAMES)[number];
+  /** How many messages pass, if the step ends by counting them. */
+  readonly messages: number;
+  /** So many recent keys are read at the other nodes in the end. */
+  readonly reads: number;
+}
+
+/** A single node is on both sides. */
+export interface Sides {
+  readonly away: readonly string[];
+  readonly present: readonly string[];
+}
+
+export const endsByCounting = ({ until }: WalkStep): boolean =>
+  COUNTED_ENDS.some((end) => end === until);
+
+/** Whether each of these nodes is on exactly one side, and no other node is. */
+export function dividesNodes({ away, present }: Sides, nodes: readonly string[]): boolean {
+  const expected = nodes.length === 1 ? [...nodes, ...nodes] : nodes;
+  return [...away, ...present].sort().join() === expected.toSorted().join();
+}
+
+/**
+ * Leaves out whatever has no effect, such as the kind of a restart that hits no node, and puts the
+ * fields in the order of the schema. So two walks that do the same have the same JSON.
+ */
+export const normalizeWalk = ({ holdMs, steps, isForEachNode, isSlow }: Walk): Walk => ({
+  holdMs,
+  steps: steps.map(normalizeStep),
+  ...(isForEachNode === true && { isForEachNode }),
+  ...(isSlow === true && { isSlow }),
+});
+
+function normalizeStep(step: WalkStep): WalkStep {
+  const { way, lagMs, isBusy, hasSlowSyncs, restarts, restartAs = "restart", action } = step;
+  return {
+    away: step.away,
+    present: step.present,
+    way,
+    ...(way === "lagging" && { lagMs }),
+    ...(isBusy === true && { isBusy }),
+    ...(hasSlowSyncs === true && isBusy !== true && { hasSlowSyncs }),
+    restarts,
+    ...(restarts.length > 0 && { restartAs }),
+    ...(action && { action: { name: action.name, node: action.node, when: action.when } }),
+    latency: step.latency,
+    absentWrites: step.absentWrites,
+    until: step.until,
+    messages: endsByCounting(step) ? step.messages : 0,
+    reads: step.reads,
+  };
+}
+
+const flag = z.literal(true, "true").exactOptional();
+
+/** The limits are those of the lines that `--faults` accepts. */
+const upTo = (max: number, what: string): z.ZodInt =>
+  z.int(what).nonnegative(what).max(max, `at most ${max}`);
+const count = upTo(999, "a count");
+
+/** The schema of a walk on a cluster of these nodes. */
+export const describeWalk = (nodes: readonly string[]): z.ZodType<Walk> =>
+  z.strictObject(
+    {
+      holdMs: z.number("a time").nonnegative("a time").max(9_999_999, "at most 9999999"),
+      steps: z.array(describeStep(nodes), "a list of steps").min(1, "a list of steps"),
+      isForEachNode: flag,
+      isSlow: flag,
+    },
+    "a walk",
+  );
+
+function describeStep(nodes: readonly string[]): z.ZodType<WalkStep> {
+  const listOfNodes = z.array(oneOf(nodes), "a list of nodes");
+  const side = listOfNodes.min(1, "a list of nodes");
+  const latencies = [0, ...Object.values(LATENCIES)];
+  const action = { name: NAME, node: oneOf(nodes), when: oneOf(MOMENTS) };
+  return z
+    .strictObject(
+      {
+        away: side,
+        present: side,
+        way: oneOf(WAY_NAMES),
+        lagMs: upTo(99_999, "a time").positive("a time").exactOptional(),
+        isBusy: flag,
+        hasSlowSyncs: flag,
+        restarts: listOfNodes,
+        restartAs: oneOf(RESTART_NAMES).exactOptional(),
+        action: z.strictObject(action, "an action").exactOptional(),
+        latency: z.literal(latencies, `one of ${latencies.join(", ")}`),
+        absentWrites: count,
+        until: oneOf(END_NAMES),
+        messages: count,
+        reads: count,
+      },
+      "a step",
+    )
+    .refine(
+      (step) => dividesNodes(step, nodes),
+      `expected each of ${nodes.join(", ")} either in "away" or in "present"`,
+    )
+    .refine(
+      ({ way, lagMs }) => (way === "lagging") === (lagMs !== undefined),
+      'expected "lagMs" if the way is "lagging", and only then',
+    )
+    .refine(
+      (step) => !endsByCounting(step) || step.messages > 0,
+      'expected "messages" of 1 or more in a step that counts them',
+    );
+}
