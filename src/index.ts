@@ -62,7 +62,7 @@ export { rabbitmq } from "./database/known/rabbitmq.js";
 export { redis, valkey } from "./database/known/redis.js";
 export type { HttpRequest, HttpTemplate } from "./database/templates/http.js";
 export type { ReplyPattern } from "./database/templates/template.js";
-export type { SuiteViolation } from "./diagnosis/defect-summary.js";
+export type { Baseline, Defect, SuiteViolation } from "./diagnosis/defects.js";
 export type { Score } from "./diagnosis/scorecard.js";
 export type { Violation } from "./diagnosis/violations.js";
 export { listRuns, type RunSummary } from "./directory/archive.js";

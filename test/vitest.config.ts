@@ -36,8 +36,8 @@ const PURE_TESTS = [
  */
 const LONG_FILES = [
   "test/audit/*.test.ts",
-  "test/gate/{draw-test,planted}.test.ts",
-  "test/rerun/lucky-reruns.test.ts",
+  "test/gate/draw-test.test.ts",
+  "test/rerun/{planted,rerun-model}.test.ts",
   "test/database/smoke-test.test.ts",
   "test/nemesis/ineffective-faults.test.ts",
   "test/reference/simulated-run.test.ts",

@@ -101,10 +101,7 @@ export async function judgeRun(
     ({ violation, story }) => source && traceViolation(violation, { ...source, story }),
   );
   const traces = traced.flatMap((trace) => (trace?.lines.length ? trace : []));
-  const violations = diagnosis.violations.map((one, i) => ({
-    ...one,
-    newLines: traced[i]?.newLines,
-  }));
+  const { violations } = diagnosis;
 
   const steps: readonly (readonly [file: string, write: () => void | Promise<void>])[] = [
     [

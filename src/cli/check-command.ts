@@ -132,16 +132,10 @@ async function explain(
     return { verdict, violations: [], table: null };
   }
 
-  const [{ readMessages, readTraces }, { findTrace }, { diagnose }] = await Promise.all([
+  const [{ readMessages }, { diagnose }] = await Promise.all([
     import("../directory/run-directory.js"),
-    import("../diagnosis/trace.js"),
     import("../diagnosis/violations.js"),
   ]);
   const diagnosis = diagnose({ ...checked, messages: config === null ? [] : readMessages(path) });
-  const traces = config === null ? [] : readTraces(path);
-  const violations = diagnosis.violations.map((one) => ({
-    ...one,
-    newLines: findTrace(one.violation, traces, config?.database.keyPrefix)?.newLines,
-  }));
-  return { ...diagnosis, violations, verdict: addFindings(verdict, violations) };
+  return { ...diagnosis, verdict: addFindings(verdict, diagnosis.violations) };
 }

@@ -4,7 +4,6 @@
  */
 
 import { join, relative } from "node:path";
-import { uniqBy } from "es-toolkit";
 import { addTo } from "../../checker/base/lists.js";
 import { wrap } from "../../checker/base/text.js";
 import {
@@ -15,7 +14,8 @@ import {
 import { escapeInvisible } from "../diagnosis/format.js";
 import type { Outline } from "../diagnosis/outline.js";
 import { RUN_FILES } from "../directory/files.js";
-import { type Attempt, listLogged, type TestResult } from "../gate/test-result.js";
+import { listLogged, type TestResult } from "../gate/test-result.js";
+import { formatDefects, indent, NOT_MEASURED } from "./defects-text.js";
 import { describeNextStep } from "./pages.js";
 import {
   formatAnswers,
@@ -36,7 +36,7 @@ const WORDS = { pass: "pass", fail: "FAIL", unknown: "UNKNOWN" } as const;
 export function formatTestResult(result: TestResult, style: Style, isVerbose = false): string {
   const { name, outcome, because, flaky, attempts } = result;
   const attempt = attempts.at(-1)!;
-  const { details, story, verdict, outline, shrunkDir } = attempt;
+  const { defects, details, verdict, outline } = attempt;
   const field = (label: string, ...texts: readonly string[]) => formatField(label, texts, style);
   const mark = paint(style, MARKS[outcome], (flaky ? "FLAKY" : WORDS[outcome]).padEnd(8));
   const headline =
@@ -45,67 +45,59 @@ export function formatTestResult(result: TestResult, style: Style, isVerbose = f
       : `${name} (${outline.subject}): ${describeOutline(result, outline)}`;
 
   const isViolation = outcome === "fail" && verdict === "invalid";
+  const isLogShown = !isVerbose && attempt.violations.some(quotesLog);
+  const isUnmeasured = defects.some(
+    ({ baseline, command }) => !baseline && command.includes(" --like "),
+  );
+  const logs = field("logs", ...(isLogShown ? [] : listLogged(attempts)));
+  const nextStep = field(
+    "what now",
+    ...(isViolation && isUnmeasured
+      ? [NOT_MEASURED]
+      : describeNextStep((outline ?? attempt).nextStep ?? null)),
+  );
+  const heading = `${mark} ${escapeInvisible(headline)}`;
+  if (isViolation && !isVerbose && outline && defects.length > 0) {
+    const answers = indent(wrap(formatAnswers(outline.scorecard), style.columns - 2));
+    return [heading, ...formatDefects(defects, [...answers, ...logs, ...nextStep])].join("\n");
+  }
+
   const reached = (verdict !== "invalid" && outline?.reached) || null;
   const tested = [reached && describeReached(reached), outline?.outcomes]
     .filter(Boolean)
     .join("; ");
   const scorecard = formatScorecard(outline?.scorecard ?? [], verdict, style.columns - 2);
-  const answers =
-    isViolation && !isVerbose && outline
-      ? formatStory(story, outline, style)
-      : [...indent(scorecard), ...field("tested", tested)];
-  const more = [...listSituationLines(reached).slice(1), ...(shrunkDir ? story : []), ...details];
+  const more = [...listSituationLines(reached).slice(1), ...details];
 
   // A suite may accept an unknown verdict as a pass. The outline then has a reason, which is
   // printed because the database has not really passed.
   const isPlainPass = outcome === "pass" && !flaky && outline?.reason === "";
   const lastNotPassed = attempts.findLast((one) => one.outcome !== "pass");
   const before = `It passed only at attempt ${attempts.length}. Before: ${lastNotPassed?.because}`;
-  const canShrink = isViolation && !shrunkDir && attempt.command.includes(" --like ");
-  const isLogShown = !isVerbose && attempt.violations.slice(0, 1).some(quotesLog);
   const report = findReport(result);
   return [
-    `${mark} ${escapeInvisible(headline)}`,
-    ...answers,
+    heading,
+    ...indent(scorecard),
+    ...field("tested", tested),
     ...(isVerbose ? indent(more) : []),
     ...field("actions", ...Object.values(outline?.replies ?? {})),
-    ...field("logs", ...(isLogShown ? [] : listLogged(attempts))),
+    ...logs,
     ...field(
       "why",
       ...(isViolation || (isPlainPass && !isVerbose) ? "" : outline?.reason || because).split("\n"),
     ),
     ...field("flaky", flaky ? before : ""),
-    ...field(
-      "what now",
-      ...(canShrink ? [NOT_SHRUNK] : describeNextStep((outline ?? attempt).nextStep ?? null)),
-    ),
+    ...nextStep,
     ...(report === null ? [] : [`  report     ${relative(".", report)}`]),
     ...(lastNotPassed ? [`  reproduce  ${lastNotPassed.command}`] : []),
-    ...(isViolation && !isVerbose ? listOtherReports(attempt) : []),
   ].join("\n");
 }
 
-export const NOT_SHRUNK = "This story is not shrunk. The line to reproduce it does that.";
-
-const indent = (lines: readonly string[]): readonly string[] =>
-  lines.map((line) => line && `  ${line}`);
-
-/** Formats the story of a failure, and then its answers in one line. */
-export const formatStory = (story: readonly string[], { scorecard }: Outline, style: Style) =>
-  indent(["", ...story, ...wrap(formatAnswers(scorecard), style.columns - 2)]);
-
-/** A line for each finding of the headline that only the report of another cluster tells. */
-const listOtherReports = ({ violations, dir: shown }: Attempt): readonly string[] =>
-  uniqBy(violations, ({ title }) => title).flatMap(({ title, dir }) =>
-    dir === null || dir === shown
-      ? []
-      : `  also       ${escapeInvisible(title)}: ${relative(".", join(dir, RUN_FILES.report))}`,
-  );
-
 /** The page of a test that did not pass. For the others, that of the suite is enough. */
 function findReport({ outcome, attempts }: TestResult): string | null {
-  const { dir, shrunkDir = dir } = attempts.at(-1)!;
-  return outcome === "pass" || shrunkDir === null ? null : join(shrunkDir, RUN_FILES.report);
+  const { dir, defects } = attempts.at(-1)!;
+  const shown = defects[0]?.dir ?? dir;
+  return outcome === "pass" || shown === null ? null : join(shown, RUN_FILES.report);
 }
 
 function describeOutline({ expected, outcome }: TestResult, { title, reason }: Outline): string {
@@ -142,7 +134,11 @@ export function formatSuiteNotes(
   }));
   const scope =
     untested.length > 0 && outlines.length > 1 ? ["  In at least one of the tests:"] : [];
-  const hasOwnPage = results.length === 1 && findReport(results[0]!) !== null;
+  const [only] = results;
+  const hasOwnPage =
+    results.length === 1 &&
+    findReport(only!) !== null &&
+    only!.attempts.at(-1)!.defects.length <= 1;
   return [
     ...scope,
     ...formatUntested(untested, style, isVerbose),

@@ -3,7 +3,7 @@
 import { relative, resolve } from "node:path";
 import { formatCount } from "../../checker/base/text.js";
 import { abbreviateList } from "../diagnosis/outline.js";
-import type { RerunProgress } from "../rerun/reruns.js";
+import type { RerunProgress } from "../rerun/rerun-defect.js";
 import type { SearchProgress } from "../search/policy.js";
 
 /** So much is left of a line of progress after its time and its counts. */
@@ -11,36 +11,40 @@ const MISSING_COLUMNS = 34;
 
 /** Such as `31 trials done, 9 clusters, 40 s left`. After the time, it says what is still missing. */
 export function describeSearch(progress: SearchProgress): string {
-  const { trials, clusters, parked, leftMs, missing } = progress;
-  const counts = `${formatCount(trials, "trial")} done, ${formatCount(clusters, "cluster")}`;
+  const { trials, defects, clusters, parked, leftMs, missing } = progress;
+  const found = defects === 0 ? "" : `, ${formatCount(defects, "defect")}`;
+  const counts = `${formatCount(trials, "trial")} done${found}, ${formatCount(clusters, "cluster")}`;
   if (leftMs === Infinity) return counts;
   if (leftMs > 0) return `${counts}, ${formatRoughly(leftMs)} left`;
   if (missing.length > 0) return `${counts}; missing: ${abbreviateList(missing, MISSING_COLUMNS)}`;
   return `${counts}, ${parked > 0 ? `waiting for ${parked} to recover` : "reading back"}`;
 }
 
-/** Such as `confirming: no "lost write" so far, after 7 of 12 reruns`. */
-export function describeReruns({ removed, tally, begun, confirming }: RerunProgress): string {
-  if (removed !== undefined) {
-    return `shrinking: ${Math.round(100 * removed)} % shorter after ${formatCount(tally.all, "rerun")}`;
-  }
-  if (tally.counted === 0) {
-    const stage = confirming ? "confirming" : "measuring";
-    return `${stage}: waiting for the results of ${formatCount(begun, "rerun")}`;
-  }
-  const often = `in ${tally.failed} of ${formatCount(tally.counted, "rerun")}`;
-  if (!confirming) return `measuring: a violation ${often}`;
+/** Such as `confirming: 7 reruns have passed, 12 to go; 40 s left`. */
+export function describeReruns(progress: RerunProgress): string {
+  const { leftMs } = progress;
+  return `${describeStage(progress)}; ${leftMs > 0 ? `${formatRoughly(leftMs)} left` : "stopping"}`;
+}
 
-  const { symptom, needed } = confirming;
-  return tally.failed > 0
-    ? `confirming: no "${symptom}", but other violations ${often}`
-    : `confirming: no "${symptom}" so far, after ${tally.counted} of ${Math.max(needed, tally.counted)} reruns`;
+function describeStage({ verdict, tally, foundParts, lacking }: RerunProgress): string {
+  const { stage, smallest, baseline } = verdict;
+  if (lacking !== null) {
+    return `confirming: ${formatCount(tally.passed, "rerun")} passed, ${lacking.passes} to go`;
+  }
+  if (stage === "measuring") {
+    const often =
+      baseline && `it shows in ${baseline.hits} of ${formatCount(baseline.reruns, "rerun")}`;
+    return `measuring: ${often ?? `${formatCount(tally.all, "rerun")} so far`}`;
+  }
+
+  const size = smallest ? `${smallest.length} of ${formatCount(foundParts, "step")}` : "no failure";
+  return `shrinking: ${size} after ${formatCount(tally.all, "rerun")}`;
 }
 
 export const relativePath = (path: string): string => relative(process.cwd(), resolve(path)) || ".";
 
 /** Formats a duration in seconds up to 90 s, in minutes up to 90 min, and in hours beyond that. */
-const formatRoughly = (ms: number): string => {
+export const formatRoughly = (ms: number): string => {
   const seconds = Math.ceil(ms / 1000);
   if (seconds < 90) return `${seconds} s`;
   return seconds < 5400 ? `${Math.round(seconds / 60)} min` : `${(seconds / 3600).toFixed(1)} h`;

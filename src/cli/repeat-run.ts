@@ -1,43 +1,47 @@
 /**
- * `kvtest run --like` for a run with a violation: counts how often the violation occurs now.
- *
- * A rerun repeats a series, which is the list of trials that led to the violation. Before a fix,
- * the reruns measure the frequency of the violation. After the fix, that frequency decides how many
- * reruns without a violation confirm the fix.
+ * `kvtest run --like` for a run with a defect. Before a fix, reruns shorten its story and measure how
+ * often it shows. After the fix, that baseline decides how many reruns must pass to confirm it.
  */
 
 import { realpathSync } from "node:fs";
 import { join, relative } from "node:path";
-import { partition, pick } from "es-toolkit";
+import { pick } from "es-toolkit";
 import { formatCount } from "../../checker/base/text.js";
+import { nameSituation } from "../../checker/run/situations.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
-import { hideInCommand } from "../core/secrets.js";
+import { type Defect, RERUN_TIME_MS } from "../diagnosis/defects.js";
 import { describeSubject, formatSubject } from "../diagnosis/describe.js";
 import { escapeInvisible } from "../diagnosis/format.js";
-import { joinScorecards } from "../diagnosis/scorecard.js";
+import { joinTitles } from "../diagnosis/outline.js";
 import { RUN_FILES } from "../directory/files.js";
 import type { SuiteLine } from "../gate/suite-file.js";
 import { decideOutcome, describeFailure } from "../gate/test-result.js";
 import { requireResourcesOfAll } from "../harness/requirements.js";
 import { formatLikeCommand } from "../harness/run-test.js";
+import type { Obstacle } from "../rerun/confirm.js";
 import { saveRegressionTest } from "../rerun/regression-test.js";
-import { type Repetition, repeatViolation } from "../rerun/repeat-violation.js";
-import { countConfirmations, type Tally } from "../rerun/reruns.js";
+import { type EndedReruns, type RerunProgress, rerunDefect } from "../rerun/rerun-defect.js";
+import { hasSameCode, listOwnReruns, looksAlike, shows } from "../rerun/reruns.js";
+import { readSearchFlags } from "../search/flags.js";
 import { findSeedOfPart, readWantedPart, WHOLE } from "../search/parts.js";
 import { openResultsFile } from "../search/results-file.js";
-import { formatStory } from "./ci-text.js";
+import { formatDefects } from "./defects-text.js";
 import { exitCodeOf, UsageError } from "./exit.js";
 import { openReport } from "./open-report.js";
 import { ProgressLine } from "./progress-line.js";
-import { describeReruns } from "./progress-text.js";
+import { describeReruns, formatRoughly } from "./progress-text.js";
 import { handleShutdown } from "./signals.js";
 import { formatField } from "./summary.js";
 import { paint, readTerminalStyle } from "./verdict-text.js";
 
 export interface RepeatFlags {
+  /** The directory of the run. */
   readonly like: string;
+  /** The defect of that run. Default: the most harmful one. */
+  readonly signature?: string;
   readonly out: string;
+  readonly for?: string;
   readonly shard?: string;
   readonly verbose?: boolean;
   readonly allowUntested?: boolean;
@@ -47,7 +51,7 @@ export interface RepeatFlags {
   readonly open?: boolean;
 }
 
-/** Runs the reruns, prints how often the violation occurred, and returns the exit code. */
+/** Makes the reruns, prints what they have shown, and returns the exit code. */
 export async function repeatRun(resolved: ResolvedTest, flags: RepeatFlags): Promise<number> {
   const refused = [
     flags.verbose &&
@@ -56,11 +60,11 @@ export async function repeatRun(resolved: ResolvedTest, flags: RepeatFlags): Pro
       "--allow-untested has no effect when --like repeats a violation (only reruns that test the database confirm a fix)",
   ].filter((problem) => typeof problem === "string");
   const part = readWantedPart(flags.shard, refused);
+  const { forMs = RERUN_TIME_MS } = readSearchFlags({ for: flags.for }, refused);
   if (refused.length > 0) throw new UsageError("invalid options:", refused);
 
   // A link such as runs/latest will point to another run by the time that a fix is ready.
   const dir = relative(".", realpathSync(flags.like)) || ".";
-  const command = hideInCommand(`${formatLikeCommand(resolved)} ${quoteArgument(dir)}`);
   const isQuiet = flags.quiet === true || flags.json === true;
   const progress = new ProgressLine(isQuiet);
   const print = (text: string): void => {
@@ -69,142 +73,195 @@ export async function repeatRun(resolved: ResolvedTest, flags: RepeatFlags): Pro
   await requireResourcesOfAll([resolved], print);
 
   const { seed, expectedChecks: expect } = resolved.test;
-  const test = { name: `reruns of ${dir}`, index: 0, expect, expected: "valid" } as const;
+  const name = `reruns of ${flags.signature ?? dir}`;
+  const test = { name, index: 0, expect, expected: "valid", unknown: "fail" } as const;
+  // Only a part has a result that `kvtest ci --merge` can join. The reruns are saved with their run.
   const results = openResultsFile<SuiteLine>(flags.out, "reruns", {
     file: dir,
     seed,
     options: [],
     part,
-    tests: [{ ...test, unknown: "fail", resolved }],
+    tests: [{ ...test, resolved }],
   });
-  const { earlier, append } = results;
-  if (earlier !== null) print(`continuing the results in ${earlier.dir}`);
 
-  const shutdown = handleShutdown((name) => print(`${name}: stopping the reruns in progress`));
-  let hasEnded = false;
-  const repetition = await repeatViolation({
+  const shutdown = handleShutdown((signal) => print(`${signal}: stopping the reruns in progress`));
+  const ended = await rerunDefect({
     dir,
+    signature: flags.signature,
     resolved: {
       ...resolved,
       test: { ...resolved.test, seed: findSeedOfPart(seed, part ?? WHOLE) },
     },
-    out: results.dir,
+    out: { all: flags.out, clusters: results.dir },
+    forMs,
     jobs: null,
-    earlier: earlier?.lines.filter((line) => line.kind === "rerun"),
-    onRecord(record) {
-      hasEnded = true;
-      append({ kind: "rerun", ...record });
-    },
+    part: part?.index,
     failFast: flags.failFast === true,
     signal: shutdown.signal,
-    onProgress: (done) => progress.summarize(describeReruns(done), hasEnded),
+    onStart: (start) => print(describeStart(start)),
+    onProgress: (done) => progress.summarize(describeReruns(done), done.tally.all > 0),
     observer: progress.observeStatus(),
     warning: (text) => progress.warning(text),
   }).finally(() => shutdown.release());
 
-  const { status, tally, shown, before, gone } = repetition;
-  const shownDir = shown?.summary?.dir ?? null;
+  const { status } = ended.verdict;
+  const { command } = ended.defect;
+  const shown = listShownDefects(ended);
   if (!shutdown.signal.aborted) {
-    const because = describeTally(tally);
-    const { outcome } = decideOutcome({ ...test, unknown: "fail" }, { status, because });
-    const { attempts, ...failure } = describeFailure(because, test.name, command, null);
-    const attempt = { ...attempts[0]!, outcome, dir: shownDir };
-    append({ kind: "result", result: { ...failure, outcome, attempts: [attempt] } });
+    const because = describeTally(ended);
+    const { outcome } = decideOutcome(test, { status, because });
+    const { attempts, ...failure } = describeFailure(because, name, command, null);
+    const attempt = { ...attempts[0]!, outcome, dir: shown[0]?.dir ?? null };
+    results.append({ kind: "result", result: { ...failure, outcome, attempts: [attempt] } });
     results.finish();
   }
 
-  const regression =
-    status === "valid" ? await saveRegressionTest(repetition.resolved, before!, dir) : null;
-  const report = shownDir && join(shownDir, RUN_FILES.report);
-  const json = {
-    status,
-    trials: repetition.series.map(({ name }) => name),
-    reruns: tally,
-    before: before && pick(before, ["hits", "reruns", "symptoms"]),
-    gone,
-    dir: shownDir,
-    command,
-    regression,
-  };
-  const lines = formatResult({ ...repetition, report, command, regression });
-  process.stdout.write(`${flags.json === true ? JSON.stringify(json) : lines.join("\n")}\n`);
+  const regression = isFixed(ended) ? await keepAsTest(ended) : null;
+  const text =
+    flags.json === true ? formatJson(ended, regression) : formatResult(ended, regression);
+  process.stdout.write(`${text}\n`);
 
-  if (flags.open === true && report) await openReport(report);
+  if (flags.open === true && shown[0]?.dir) await openReport(join(shown[0].dir, RUN_FILES.report));
   return exitCodeOf(status);
 }
 
-interface Result extends Repetition {
-  readonly report: string | null;
-  readonly command: string;
-  /** The file with the regression test, once a fix is confirmed. */
-  readonly regression: string | null;
+function describeStart({ lacking, leftMs }: RerunProgress): string {
+  if (lacking === null) {
+    return `shortening the story, and measuring how often it fails, for at most ${formatRoughly(leftMs)}`;
+  }
+  const stop = lacking.ms > leftMs ? `; --for ends them after ${formatRoughly(leftMs)}` : "";
+  return `a fix is confirmed if ${formatCount(lacking.passes, "rerun")} pass, which takes about ${formatRoughly(lacking.ms)}${stop}`;
 }
 
-const describeTally = ({ failed, counted }: Tally): string =>
-  `a violation in ${failed} of ${formatCount(counted, "rerun")}`;
+const isFixed = ({ verdict }: EndedReruns): boolean => verdict.confirmation?.isConfirmed === true;
 
-function formatResult(result: Result): readonly string[] {
-  const { status, tally, before, shown, story, gone, report, regression } = result;
-  const style = readTerminalStyle();
-  const field = (name: string, ...texts: readonly string[]) => formatField(name, texts, style);
-  const { outline } = shown?.summary ?? {};
-  const earlier = before === null ? "" : `; before, ${before.hits} of ${before.reruns}`;
-  const title = story ? outline!.title : describeTally(tally) + earlier;
-  const subject = formatSubject(describeSubject(result.resolved.test));
+/** The defects that this version has. The one that is rerun is taken to be there until it has a baseline. */
+function listShownDefects({ verdict, defect, further }: EndedReruns): readonly Defect[] {
+  const isThere = verdict.isShown || verdict.stage !== "confirming";
+  return isThere ? [defect, ...further] : further;
+}
 
-  const compare = (symptom: string): string =>
-    `${symptom} (${tally.symptoms[symptom] ?? 0} of ${tally.counted}; before, ${before!.symptoms[symptom] ?? 0} of ${before!.reruns})`;
-  const [remaining, added] = partition(
-    Object.keys(before ? tally.symptoms : {}),
-    (symptom) => symptom in before!.symptoms,
+/** Writes the test walk as a regression test, with its nodes in the places in which it has failed. */
+function keepAsTest({ target, state, verdict, dir }: EndedReruns): Promise<string | null> {
+  const { shape, log } = state;
+  const baseline = verdict.baseline!;
+  const hit = listOwnReruns(log, baseline.version).find(
+    (rerun) => rerun.kind === "count" && shows(shape, rerun),
+  )!;
+  const trials = target.buildTrials(hit, hit.turn);
+  return saveRegressionTest(
+    target.resolved,
+    { ...baseline, signature: shape.signature, trials },
+    dir,
   );
-  // The answers are those of all reruns that failed, although the story is that of one.
-  const failed = result.reruns.filter((one) => one.result === "failed");
-  const scorecard = joinScorecards(failed.map(({ summary }) => summary!.outline.scorecard));
-  const uncounted = result.reruns.filter((one) => ["missed", "unknown"].includes(one.result));
-  const leftOut = `${formatCount(uncounted.length, "rerun")}; the first: ${uncounted[0]?.because}`;
-  return [
-    `${paint(style, status, status.toUpperCase())}  ${escapeInvisible(`${subject}: ${title}`)}`,
-    ...field("gone", ...(story ? gone.map(compare) : [])),
-    ...field("remains", ...remaining.map(compare)),
-    ...field("new", ...added.map(compare)),
-    ...(story
-      ? formatStory(story, { ...outline!, scorecard }, style)
-      : field("left out", uncounted[0] ? leftOut : "")),
-    ...field("what now", describeNextStep(result)),
-    ...field("keep it", regression ? `Add the test in ${regression} to your suite.` : ""),
-    ...(report ? [`  report     ${report}`] : []),
-    `  reproduce  ${result.command}`,
+}
+
+function formatJson(ended: EndedReruns, regression: string | null): string {
+  const { verdict, tally, defect } = ended;
+  const { status, stage, baseline } = verdict;
+  const defects = listShownDefects(ended);
+  return JSON.stringify({
+    status,
+    stage,
+    defects,
+    gone: isFixed(ended) ? [defect.name] : [],
+    reruns: tally,
+    before: stage === "confirming" ? pick(baseline!, ["hits", "reruns"]) : null,
+    because: describeNextStep(ended),
+    dir: defects[0]?.dir ?? null,
+    command: defect.command,
+    regression,
+  });
+}
+
+/** Such as `lost-writes in 0 of 31 reruns; before, 6 of 14`. */
+function describeTally({ defect, tally, verdict }: EndedReruns): string {
+  const { stage, baseline } = verdict;
+  const before = stage === "confirming" ? `; before, ${baseline!.hits} of ${baseline!.reruns}` : "";
+  return `${defect.name} in ${tally.failed} of ${formatCount(tally.counted, "rerun")}${before}`;
+}
+
+function formatResult(ended: EndedReruns, regression: string | null): string {
+  const { verdict, target, defect, tally, leftOut } = ended;
+  const { status, stage, isShown } = verdict;
+  const style = readTerminalStyle();
+  const field = (name: string, text: string | null) => formatField(name, [text ?? ""], style);
+
+  const defects = listShownDefects(ended);
+  const seen = defects.filter((one) => one !== defect || isShown);
+  const titles = joinTitles(seen.map(({ name, title }) => ({ signature: name, title })));
+  const subject = formatSubject(describeSubject(target.resolved.test));
+  const headline = `${paint(style, status, status.toUpperCase())}  ${escapeInvisible(`${subject}: ${titles || describeTally(ended)}`)}`;
+
+  const absence = isFixed(ended) ? "gone" : "not seen";
+  const hasComparison = titles !== "" && (stage === "confirming" || !isShown);
+  const uncounted = tally.all - tally.counted;
+  const prefix = uncounted > 0 ? `${formatCount(uncounted, "rerun")}; the first: ` : "";
+  const fields = [
+    ...field(isShown ? "remains" : absence, hasComparison ? describeTally(ended) : null),
+    ...field("left out", leftOut && !isShown && !isFixed(ended) ? prefix + leftOut : null),
+    ...field("what now", describeNextStep(ended)),
+    ...field("keep it", regression && `Add the test in ${regression} to your suite.`),
   ];
+  const ownLine = `  ${defects.length === 0 ? "reproduce" : "again    "}  ${defect.command}`;
+  const body = defects.length === 0 ? fields : formatDefects(defects, fields);
+  return [headline, ...body, ...(defects.includes(defect) ? [] : [ownLine])].join("\n");
 }
 
 /** Says whether the reruns confirm a fix and, if they do not, what the user can do next. */
-function describeNextStep({ status, tally, before, measured }: Result): string {
-  if (status === "valid") {
-    return "The fix is confirmed for these trials. Others may still fail, so run kvtest ci next.";
+function describeNextStep(ended: EndedReruns): string {
+  const { verdict, tally, lacking, further, defect } = ended;
+  const { confirmation, baseline, isShown, isFinished } = verdict;
+  if (confirmation?.isConfirmed) {
+    return further.length === 0
+      ? "The fix is confirmed for these trials. Others may still fail, so run kvtest ci next."
+      : `The fix of ${defect.name} is confirmed, but the reruns have failed in another way.`;
   }
-  if (tally.counted === 0 && tally.all > 0) {
-    return "No rerun has counted. Remove the cause above, and run the same line.";
+  if (confirmation?.obstacle) return explainObstacle(confirmation.obstacle, ended);
+  if (tally.counted === 0 && ended.leftOut !== null) {
+    return "No rerun has counted, so this confirms no fix. Remove the cause, and run the same line.";
+  }
+  if (lacking !== null) {
+    return `This confirms no fix yet. The same line goes on from here, with ${formatCount(lacking.passes, "more rerun")} in about ${formatRoughly(lacking.ms)}.`;
   }
 
-  const frequency = measured ?? before;
-  if (frequency === null) {
-    return tally.failed > 0
-      ? "Run the same line again before you change the store: kvtest does not know yet how often it fails."
-      : "This confirms no fix, because no failure was measured before. Run this line on the code that has the defect first. If this is that code, the violation is rare, and kvtest ci may find a better story.";
+  if (baseline?.isComplete) return "Fix it, and run the same line.";
+  if (baseline !== null) {
+    return "Fix it, and run the same line. Before a fix, it goes on measuring, which makes the confirmation shorter.";
+  }
+  if (isShown && !isFinished) {
+    return "Run the same line again before you change the store. It goes on from here, and measures how often this fails.";
+  }
+  return "This confirms no fix, because no failure was measured before. Run this line on the code that has the defect. If this is that code, the same line goes on trying, and kvtest ci may find a story that fails more often.";
+}
+
+function explainObstacle(obstacle: Obstacle, ended: EndedReruns): string {
+  switch (obstacle.kind) {
+    case "shown":
+      return explainRemaining(ended);
+    case "unchanged":
+      return "This confirms no fix, because earlier reruns have shown the defect, and kvtest sees no change since then. If the change is not in a source file of this folder or in the program that starts a node, change one of those too.";
+    case "uncounted":
+      return "This confirms no fix, because the reruns that were left out may be those that would have failed.";
+    case "unreached": {
+      const what = nameSituation(obstacle.need) ?? `a ${obstacle.need} took effect`;
+      return `This confirms no fix, because it hardly happens any more that ${what}, and the defect showed only then.`;
+    }
+    default:
+      return obstacle satisfies never;
+  }
+}
+
+function explainRemaining({ verdict, state, firstHit, target }: EndedReruns): string {
+  const { version, isComplete } = verdict.baseline!;
+  if (looksAlike(version, state.version)) {
+    return "kvtest sees no change of the store since the baseline. Fix it, and run the same line.";
   }
 
-  const needed = countConfirmations(frequency);
-  if (needed === null) {
-    return `A violation in ${frequency.hits} of ${frequency.reruns} reruns is too rare to confirm a fix. kvtest campaign may find a story that fails more often.`;
-  }
-  if (tally.failed > 0) {
-    const stopped = measured === null ? 0 : measured.reruns - tally.counted;
-    const why =
-      stopped > 0 ? `, since ${formatCount(stopped, "stopped rerun")} may have passed` : "";
-    return `Fix it and run the same line. ${needed} passes will confirm the fix${why}.`;
-  }
-  return tally.passed < needed && tally.unknown === 0
-    ? `This confirms no fix, because that takes ${needed} reruns that count.`
-    : "This confirms no fix, because the reruns that were left out may be those that would have failed.";
+  const rerunDir = firstHit?.run?.dir;
+  const canMeasureAnew = !isComplete && !hasSameCode(version, state.version) && rerunDir;
+  const anew = canMeasureAnew
+    ? ` To measure this code instead, run ${formatLikeCommand(target.resolved)} ${quoteArgument(`${relative(".", rerunDir)}/${state.shape.signature}`)}`
+    : "";
+  return `This is no fix. The next attempt is compared with the same baseline.${anew}`;
 }

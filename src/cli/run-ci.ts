@@ -18,7 +18,7 @@ import { runSuite } from "../library/suite.js";
 import { formatSuiteNotes, formatTestResult } from "./ci-text.js";
 import { exitCodeOf } from "./exit.js";
 import { ProgressLine } from "./progress-line.js";
-import { describeReruns, describeSearch } from "./progress-text.js";
+import { describeSearch } from "./progress-text.js";
 import { handleShutdown } from "./signals.js";
 import { readTerminalStyle } from "./verdict-text.js";
 
@@ -98,7 +98,6 @@ async function runAndReport(
           `\n${test.name} (test ${index + 1} of ${suite.tests.length}${retry})\n`,
         );
       },
-      onShrinking: (progress) => progressLine.summarize(describeReruns(progress)),
       onResult(result) {
         ended.push(result);
         if (flags.json !== true) {

@@ -1,6 +1,7 @@
 /** `kvtest run`: runs one test. */
 
-import { join, relative } from "node:path";
+import { existsSync } from "node:fs";
+import { basename, dirname, join, relative } from "node:path";
 import { Command, Option } from "commander";
 import { judgeWithoutLimits } from "../check/limits.js";
 import { NodeStartError } from "../cluster/node.js";
@@ -12,20 +13,22 @@ import { quoteArgument } from "../core/quote-argument.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import { HIDDEN } from "../core/secrets.js";
 import { chooseCommand, type TestSpec } from "../core/test-spec.js";
+import { listDefects } from "../diagnosis/defects.js";
 import { describeSubject } from "../diagnosis/describe.js";
+import { SIGNATURE_FORM } from "../diagnosis/signature.js";
 import { RUN_FILES } from "../directory/archive.js";
 import { readVerdict } from "../directory/run-directory.js";
 import { formatLikeCommand } from "../harness/run-test.js";
 import { type RunResult, runTest } from "../library/run.js";
 import type { GivenOptions } from "../option.js";
 import type { FinishedRun } from "../run/result.js";
-import { NOT_SHRUNK } from "./ci-text.js";
+import { NOT_MEASURED } from "./defects-text.js";
 import { exitCodeOf, UsageError } from "./exit.js";
 import { addProjectDatabase, allowOnly } from "./given-options.js";
 import { openReport } from "./open-report.js";
 import { ProgressLine } from "./progress-line.js";
 import { handleShutdown } from "./signals.js";
-import { formatSummary } from "./summary.js";
+import { formatFailedRun, formatField, formatSummary } from "./summary.js";
 import {
   addOptions,
   formatWorkloads,
@@ -40,6 +43,7 @@ interface Flags {
   readonly db?: string;
   readonly workload?: string | true;
   readonly like?: string;
+  readonly for?: string;
   readonly shard?: string;
   readonly open?: boolean;
   readonly verbose?: boolean;
@@ -59,7 +63,8 @@ More options: add --mode raft, --workload bank, --nemesis kill or --all`;
 
 export function runCommand(): Command {
   const command = addOptions(new Command("run"), RUN_OPTIONS)
-    .addOption(new Option("--like <run>", "repeat a run, or only its violation").helpGroup("Test:"))
+    .addOption(new Option("--like <run>", "repeat a run, or rerun its defect").helpGroup("Test:"))
+    .option("--for <time>", "with --like: how long the reruns may take (default: 1m)")
     .option("--shard <k/n>", "with --like: run part k of n, which kvtest ci --merge joins")
     .option("--fail-fast", "stop the clients at the first violation")
     .optionsGroup(OUTPUT_GROUP)
@@ -88,6 +93,7 @@ const OTHER_FLAGS: readonly string[] = [
   "dbImage",
   "hosts",
   "via",
+  "for",
   "shard",
   "out",
   "json",
@@ -97,6 +103,13 @@ const OTHER_FLAGS: readonly string[] = [
   "open",
   "verbose",
 ];
+
+/** `--like RUN/NAME` means the defect with this name in that run. Its folder may not exist yet. */
+function splitLike(path: string): { readonly dir: string; readonly signature?: string } {
+  const isRun = (dir: string): boolean => existsSync(join(dir, RUN_FILES.config));
+  const isDefect = !isRun(path) && isRun(dirname(path)) && SIGNATURE_FORM.test(basename(path));
+  return isDefect ? { dir: dirname(path), signature: basename(path) } : { dir: path };
+}
 
 /** Resolves the test that is recorded in the run directory `dir`, for --like. */
 async function planRepetition(
@@ -149,7 +162,8 @@ export function repeatCommand(argv: readonly string[], seed: number): string {
 
 /** Runs the test and returns the exit code. `args` are the arguments that describe the test. */
 async function runOnce(flags: Flags, args: readonly string[]): Promise<number> {
-  const { like, db, out, failFast } = flags;
+  const { db, out, failFast } = flags;
+  const { dir: like, signature } = flags.like === undefined ? {} : splitLike(flags.like);
   const options = readTestFlags(flags);
   const resolved =
     like === undefined
@@ -159,7 +173,17 @@ async function runOnce(flags: Flags, args: readonly string[]): Promise<number> {
   if (like === undefined) warnOfUnusedFields(resolved.loaded);
   if (like !== undefined && hasViolationToCount(resolved, like)) {
     const { repeatRun } = await import("./repeat-run.js");
-    return repeatRun(resolved, { ...flags, like });
+    return repeatRun(resolved, { ...flags, like, signature });
+  }
+  if (signature !== undefined) {
+    throw new UsageError("cannot repeat this run:", [
+      `${like} has no defect "${signature}" that reruns can show (expected --like ${like})`,
+    ]);
+  }
+  if (flags.for !== undefined) {
+    throw new UsageError("invalid options:", [
+      `--for ${flags.for}: only reruns have it (expected --like with a violation, or --time-limit)`,
+    ]);
   }
   if (flags.shard !== undefined) {
     throw new UsageError("invalid options:", [
@@ -224,17 +248,26 @@ function formatResult(result: FinishedRun, { verbose: isVerbose, failFast }: Fla
   const { dir, config, verdict, interrupted } = result;
   const here = relative(process.cwd(), dir) || ".";
   const command = chooseCommand(config, verdict.status);
-  return [
-    ...(interrupted && verdict.status === "invalid"
+  const style = readTerminalStyle();
+  const isInvalid = verdict.status === "invalid";
+  const interruption =
+    interrupted && isInvalid
       ? ["The run was interrupted, but it had already found a violation.", ""]
-      : []),
-    formatSummary(result, readTerminalStyle(), isVerbose),
-    ...(failFast && command.includes(" --like ") && verdict.status === "invalid"
-      ? [`  what now   ${NOT_SHRUNK}`]
-      : []),
+      : [];
+  if (isInvalid && !isVerbose && result.violations.length > 0) {
+    const advice = failFast && command.includes(" --like ") ? [NOT_MEASURED] : [];
+    const failure = formatFailedRun(result, style, formatField("what now", advice, style));
+    return [...interruption, failure, ""].join("\n");
+  }
+
+  const further = listDefects(result).filter((defect) => defect.command !== command);
+  return [
+    ...interruption,
+    formatSummary(result, style, isVerbose),
     `  report     ${join(here, RUN_FILES.report)}`,
     ...(isVerbose ? [`  history    ${join(here, RUN_FILES.history)}`] : []),
     ...(verdict.status === "valid" && !isVerbose ? [] : [`  reproduce  ${command}`]),
+    ...further.map((defect) => `             ${defect.command}`),
     "",
   ].join("\n");
 }
@@ -249,6 +282,7 @@ function formatJson(result: RunResult & FinishedRun): string {
     subject: describeSubject(config, verdict),
     ...verdict,
     scorecard: result.scorecard,
+    defects: result.defects,
     violations: violations.map(({ violation }) => violation),
     table,
     logs,

@@ -18,10 +18,11 @@ import {
 } from "../../checker/run/situations.js";
 import { describeEffects } from "../../checker/run/tested.js";
 import { type Validity } from "../../checker/verdict.js";
+import type { RunConfig } from "../core/test-spec.js";
+import { listDefects } from "../diagnosis/defects.js";
 import {
   explainFindings,
   formatBriefTable,
-  formatFindings,
   formatTrialTable,
 } from "../diagnosis/diagnosis-text.js";
 import { escapeInvisible, truncate } from "../diagnosis/format.js";
@@ -34,8 +35,37 @@ import {
 import type { Scorecard } from "../diagnosis/scorecard.js";
 import type { TrialTable } from "../diagnosis/trial-table.js";
 import type { Violation } from "../diagnosis/violations.js";
+import { formatDefects, indent } from "./defects-text.js";
 import { describeNextStep } from "./pages.js";
 import { formatChecks, paint, type Style } from "./verdict-text.js";
+
+/**
+ * A run that has failed, in brief: each defect with its story, since its page has the rest.
+ * @param more fields that follow the answers
+ */
+export function formatFailedRun(
+  run: FailedRun,
+  style: Style,
+  more: readonly string[] = [],
+): string {
+  const { verdict, violations, table } = run;
+  const { subject, title, scorecard } = outlineVerdict(run);
+  const columns = limitColumns(style) - 2;
+  const isLogShown = violations.some(({ violation }) => quotesLog(violation));
+  const shared = [
+    ...indent([...formatBriefTable(table), ...wrap(formatAnswers(scorecard), columns)]),
+    ...formatField("logs", [isLogShown ? "" : (describeLogged(verdict) ?? "")], style),
+    ...more,
+  ];
+  const headline = `${paint(style, "invalid", "INVALID")}  ${escapeInvisible(`${subject}: ${title}`)}`;
+  return [headline, ...formatDefects(listDefects(run, columns), shared)].join("\n");
+}
+
+interface FailedRun extends Diagnosed {
+  readonly config: RunConfig;
+  /** Its directory, or null if its report is not to be named. */
+  readonly dir: string | null;
+}
 
 /**
  * The summary of a run is brief, because its page has the rest. A history from elsewhere has no
@@ -52,6 +82,7 @@ export function formatSummary(run: Diagnosed, style: Style, isVerbose = false): 
   const isValid = status === "valid";
   const isInvalid = status === "invalid";
   const isBrief = config !== null && !isVerbose && status !== "unknown";
+  if (isBrief && isInvalid) return formatFailedRun({ ...run, config, dir: null }, style);
 
   // The line "expected" is left out where it would repeat something: the title of a pass names what
   // was expected, and so does a scorecard that has only expected properties.
@@ -59,15 +90,6 @@ export function formatSummary(run: Diagnosed, style: Style, isVerbose = false): 
   const isLogShown = violations.some(({ violation }) => quotesLog(violation));
   const logged = field("logs", isLogShown ? "" : (describeLogged(verdict) ?? ""));
   const headline = `${paint(style, status, status.toUpperCase())}  ${escapeInvisible(subject === null ? title : `${subject}: ${title}`)}`;
-  if (isBrief && isInvalid) {
-    const lines = [
-      ...formatFindings(violations, columns - 2),
-      ...formatBriefTable(table),
-      ...wrap(formatAnswers(scorecard), columns - 2),
-    ];
-    return [headline, "", ...lines.map((line) => line && `  ${line}`), ...logged].join("\n");
-  }
-
   const exits = isValid ? verdicts.find(hasAllowedExits)?.because : undefined;
   const opening = reached?.totals === undefined ? "" : "the nodes had ";
   const situationTotal = reached === null ? "" : opening + describeReached(reached);

@@ -25,7 +25,6 @@ import type { PlanInput } from "../plan/cast.js";
 import { describeDraws, findKinds, listUsualPatterns } from "../plan/drawn-faults.js";
 import { createSearchPlan } from "../plan/shares.js";
 import { createStandardPlan, RANDOM_TRIALS } from "../plan/standard-plan.js";
-import { listTurns } from "../plan/walk.js";
 import { createWrittenPlan, wrapSchedule } from "../plan/written-plan.js";
 import { FAULT_SETTINGS } from "./faults.js";
 import { formatOptions, NEMESIS_OPTIONS, PLAN_OPTIONS, splitSettings } from "./options.js";
@@ -133,7 +132,7 @@ export function createPlan(
 
 function choosePlan(input: Parameters<typeof createPlan>[0], problems: string[]): Plan {
   const { nemesis, timeLimitMs } = input.test;
-  if (input.written !== null) return createWrittenPlan(listTurns(input.written, input));
+  if (input.written !== null) return createWrittenPlan(input.written);
   if (nemesis.search) return createSearchPlan(input, problems);
   if (nemesis.trials ?? nemesis.random) return createStandardPlan(input, problems);
   if (nemesis.faults.length === 0) return createWrittenPlan([wrapSchedule([], timeLimitMs)]);

@@ -343,8 +343,10 @@ export function needsSessions({
 }
 
 /** The command line that a user should run next to see this verdict again. */
-export const chooseCommand = ({ command, like }: RunConfig, status: Validity): string =>
-  status === "invalid" ? (like ?? command) : command;
+export const chooseCommand = (
+  { command, like }: Pick<RunConfig, "command" | "like">,
+  status: Validity,
+): string => (status === "invalid" ? (like ?? command) : command);
 
 /** Whether the trials of a test are those of the standard plan, or were when it first ran. */
 export const hasStandardTrials = ({ trials, faults, script, random }: NemesisConfig): boolean =>

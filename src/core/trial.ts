@@ -19,7 +19,7 @@ import {
 import { oneOf } from "../../nemesis/schedule/fault-params.js";
 import { describeFault } from "../../nemesis/schedule/validate-schedule.js";
 import { CLIENTS } from "../../nemesis/system.js";
-import { REQUEST_KINDS } from "../workload/generator.js";
+import { ACCESSES, REQUEST_KINDS } from "../workload/generator.js";
 import { describeWalk } from "./walk.js";
 
 export const DAY_MS = 86_400_000;
@@ -27,6 +27,13 @@ const NUMBER = "a positive number";
 
 const milliseconds = z.number(NUMBER).nonnegative(NUMBER).max(DAY_MS, "at most a day");
 const faultName = z.string("a name").min(1, "a name");
+
+const sentRequests = z
+  .array(
+    z.strictObject({ access: oneOf(ACCESSES), key: z.string("a key").max(1000, "a short key") }),
+    "a list of requests",
+  )
+  .readonly();
 
 const PURPOSES = ["named", "failover", "walk", "takeovers", "survival"] as const;
 
@@ -89,6 +96,11 @@ export function describeTrial(names: readonly string[]) {
          * did not record them.
          */
         stepStarts: z.array(count, "a list of positions").readonly().exactOptional(),
+        /**
+         * The requests that a walk has drawn while it ran, by the position of their instruction in
+         * `actions`. A rerun gives them to its instructions as `same`.
+         */
+        sent: z.record(z.string(), sentRequests, "requests by position").exactOptional(),
         /** After this time the remaining instructions are left out. Default: no limit. */
         limitMs: milliseconds.exactOptional(),
         /** The situations that the trial is to bring about. Default: none. */
@@ -173,6 +185,8 @@ const describeSending = (names: readonly string[]) =>
     request: oneOf(REQUEST_KINDS),
     to: describeNodes(names),
     count: positiveCount,
+    /** The requests that an earlier run has sent here. Default: they are drawn. */
+    same: sentRequests.exactOptional(),
     /** The longest wait for their answers, which may still come later. Default: none. */
     limitMs: milliseconds.exactOptional(),
   });
@@ -184,6 +198,8 @@ const describeRepetition = (names: readonly string[]) =>
     request: oneOf(REQUEST_KINDS),
     to: describeNodes(names),
     limitMs: milliseconds,
+    /** The request that was served here in an earlier run. Default: each is drawn. */
+    same: sentRequests.exactOptional(),
     /** So many are to be served, several at a time, and each within `limitMs`. Default: 1. */
     count: z.int("a count").min(1, "a count").exactOptional(),
     /** After this time no further one of them is begun. Default: no limit. */
@@ -421,7 +437,7 @@ export interface TrialReport {
   readonly situations?: readonly string[];
   /** Set if a wait for writes or probes was in vain. */
   readonly hasStalled?: true;
-  /** Whether the trial ran to its end. */
+  /** Whether the trial ran to its end, and was read back. */
   readonly isWhole: boolean;
   /** Whether the cluster takes no further trial, because it is broken or has done what it can. */
   readonly isLast: boolean;
@@ -430,6 +446,8 @@ export interface TrialReport {
 /** The next trial of a cluster of a search. */
 export interface PickedTrial {
   readonly trial: Trial;
+  /** The trials that come before it, and have the same report. Default: none. */
+  readonly earlier?: readonly Trial[];
   /** The failover that any cluster has measured. */
   readonly failover?: Failover;
   /** For so long the search goes on whatever this cluster does. */

@@ -57,8 +57,6 @@ export interface Walk {
   /** The time in which the timeouts of the cluster expire. All times of the walk follow from it. */
   readonly holdMs: number;
   readonly steps: readonly WalkStep[];
-  /** Set if the steps are repeated until each node has had the part of each other. */
-  readonly isForEachNode?: boolean;
   /** Set if each step lasts until the others have taken over, and its requests are answered or timed out. */
   readonly isSlow?: boolean;
 }
@@ -114,10 +112,9 @@ export function dividesNodes({ away, present }: Sides, nodes: readonly string[])
  * Leaves out whatever has no effect, such as the kind of a restart that hits no node, and puts the
  * fields in the order of the schema. So two walks that do the same have the same JSON.
  */
-export const normalizeWalk = ({ holdMs, steps, isForEachNode, isSlow }: Walk): Walk => ({
+export const normalizeWalk = ({ holdMs, steps, isSlow }: Walk): Walk => ({
   holdMs,
   steps: steps.map(normalizeStep),
-  ...(isForEachNode === true && { isForEachNode }),
   ...(isSlow === true && { isSlow }),
 });
 
@@ -154,7 +151,6 @@ export const describeWalk = (nodes: readonly string[]): z.ZodType<Walk> =>
     {
       holdMs: z.number("a time").nonnegative("a time").max(9_999_999, "at most 9999999"),
       steps: z.array(describeStep(nodes), "a list of steps").min(1, "a list of steps"),
-      isForEachNode: flag,
       isSlow: flag,
     },
     "a walk",

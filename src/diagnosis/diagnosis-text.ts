@@ -97,37 +97,18 @@ function abridge(text: string, columns: number): readonly string[] {
 const separate = (...paragraphs: readonly (readonly string[])[]): readonly string[] =>
   paragraphs.flatMap((lines) => (lines.length === 0 ? [] : [...lines, ""]));
 
-/**
- * The short text of the most harmful defect, in lines of at most `columns` characters: its story,
- * what that does not show by itself, and the log lines that may explain it. An empty line ends it.
- */
-export function formatFindings(
-  violations: readonly IllustratedViolation[],
-  columns: number,
-): readonly string[] {
-  const [first, ...others] = violations;
-  if (first === undefined) return [];
-
-  const more =
-    others.length === 0
-      ? ""
-      : `This is the first of ${violations.length} defects. The report has the others.`;
-  return joinShortText(shortenFinding(first, columns), columns, more);
-}
-
-/** The parts of the short text of a defect. Its log lines are data, so that better ones can replace them. */
+/** The parts of the story of a violation, as lines. */
 export interface ShortText {
   readonly steps: readonly string[];
+  /** What the steps do not show by themselves. */
   readonly conclusion: readonly string[];
-  readonly newLines: readonly NewLine[];
-  /** Says why these log lines are shown. Default: they are new. */
-  readonly logTitle?: string;
-  /** Whether the conclusion quotes a log itself, as that of a crash does. Default: no. */
-  readonly hasExcerpt?: boolean;
+  /** Whether the conclusion quotes a log, as that of a crash does. */
+  readonly hasExcerpt: boolean;
 }
 
+/** The story of a violation, in lines of at most `columns` characters. */
 export function shortenFinding(finding: IllustratedViolation, columns: number): ShortText {
-  const { violation, picture, story, newLines = [] } = finding;
+  const { violation, picture, story } = finding;
   const conclusion = story?.isSelfEvident
     ? sentenceText(violation.why)
     : describeExample(violation);
@@ -135,17 +116,13 @@ export function shortenFinding(finding: IllustratedViolation, columns: number): 
   return {
     steps: formatStory(story?.steps ?? [], columns, STEPS_MAX),
     conclusion: [...abridge(conclusion, columns), ...(isLog ? drawPicture(picture, columns) : [])],
-    newLines: isLog ? [] : newLines,
     hasExcerpt: isLog,
   };
 }
 
-export const joinShortText = (text: ShortText, columns: number, more = ""): readonly string[] =>
-  separate(text.steps, [
-    ...text.conclusion,
-    ...formatNewLines(text, columns, text.logTitle),
-    ...fill(more, columns),
-  ]);
+/** Joins the parts of a story, and the lines that follow them. An empty line ends it. */
+export const joinShortText = (text: ShortText, more: readonly string[] = []): readonly string[] =>
+  separate(text.steps, [...text.conclusion, ...more]);
 
 /**
  * Formats each defect in full: with its picture, its definition and its circumstances. By default
@@ -168,7 +145,7 @@ export function explainFindings(
         ? [...abridge(what, width), ...fill(sentenceText(violation.why), width)]
         : fill(describeExample(violation), width);
     const drawing = drawFinding(finding, width);
-    const rest = [...abridge(describeRest(violation), width), ...formatNewLines(finding, width)];
+    const rest = abridge(describeRest(violation), width);
     const lines =
       drawing.length === 0 ? separate([...example, ...rest]) : separate(example, drawing, rest);
     const heading = hasTitles ? [`${i + 1}. ${escapeInvisible(capitalize(violation.title))}`] : [];
@@ -186,41 +163,14 @@ function drawFinding({ picture, story }: IllustratedViolation, columns: number):
 const TIMESTAMP = /^.{0,40}?\d\d:\d\d:\d\d[\w.,:+\]-]*\s+(?=\S)/;
 
 /** Each line begins with its file and number, so that the reader can look up what is cut off. */
-function formatNewLines(
-  { newLines = [] }: Pick<IllustratedViolation, "newLines">,
-  columns: number,
-  title = "New in the logs:",
-): readonly string[] {
-  const lines = newLines.flatMap(({ source, text, count }) => {
+export function formatLogLines(newLines: readonly NewLine[], columns: number): readonly string[] {
+  return newLines.map(({ source, text, count }) => {
     const times = count === 1 ? "" : `  (${formatCount(count, "time")})`;
     const line = escapeInvisible(
       `${source}  ${text.replace(TIMESTAMP, "").replaceAll(/\s+/g, " ")}`,
     );
     return `  ${truncate(line, columns - 2 - times.length)}${times}`;
   });
-  return lines.length === 0 ? [] : [title, ...lines];
-}
-
-/**
- * Formats a defect, and then how often reruns have failed and what only those logged. That says more
- * than what was new in one of them, and so replaces it. An empty line ends the text.
- */
-export function formatReruns(
-  text: ShortText,
-  { failed, counted }: { readonly failed: number; readonly counted: number },
-  newLines: readonly NewLine[],
-): readonly string[] {
-  const often = `A violation shows in ${failed} of ${formatCount(counted, "rerun")}.`;
-  if (newLines.length === 0 || text.hasExcerpt) {
-    return [...joinShortText(text, STORED_COLUMNS), often, ""];
-  }
-
-  const logged = formatNewLines(
-    { newLines },
-    STORED_COLUMNS,
-    `${often} Only the failed ones logged:`,
-  );
-  return [...joinShortText({ ...text, newLines: [] }, STORED_COLUMNS), ...logged, ""];
 }
 
 /**

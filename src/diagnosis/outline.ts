@@ -2,6 +2,7 @@
  * The few facts about a verdict that `run`, `check` and `ci` print. The report has all the others.
  */
 
+import { uniqBy } from "es-toolkit";
 import { countEach } from "../../checker/base/lists.js";
 import { formatList, formatNumber } from "../../checker/base/text.js";
 import type { CheckerName } from "../../checker/checker-names.js";
@@ -70,7 +71,10 @@ export function outlineVerdict({ verdict, violations, config }: Diagnosed): Outl
     )
     .flatMap(listProperties);
 
-  const title = status === "valid" ? expected.join(", ") : joinTitles(violations);
+  const title =
+    status === "valid"
+      ? expected.join(", ")
+      : joinTitles(violations.map(({ violation }) => violation));
   const headline = status === "unknown" ? explainUnknown(verdict) : { title, reason: "" };
 
   return {
@@ -86,15 +90,13 @@ export function outlineVerdict({ verdict, violations, config }: Diagnosed): Outl
   };
 }
 
-/** Whether one of the properties that the test expects is violated. */
-export const hasWrongAnswer = ({ scorecard, expected }: Outline): boolean =>
-  scorecard.some(({ name, status }) => status === "invalid" && expected.includes(name));
-
-/** Such as `writes were lost; a node crashed (in 2 ways)`. */
-export const joinTitles = (defects: readonly { readonly violation: Violation }[]): string =>
-  [...countEach(defects.map(({ violation }) => violation.title))]
+/** The title of each defect, such as `writes were lost; a node crashed (in 2 ways)`. */
+export function joinTitles(violations: readonly Pick<Violation, "signature" | "title">[]): string {
+  const titles = uniqBy(violations, ({ signature }) => signature).map(({ title }) => title);
+  return [...countEach(titles)]
     .map(([title, count]) => (count === 1 ? title : `${title} (in ${count} ways)`))
     .join("; ");
+}
 
 /** A store may answer an unknown path with a status of success, which only its reply shows. */
 function findLastReplies({ verdicts }: RunVerdict): Outline["replies"] {

@@ -29,16 +29,14 @@ const line = z.object({
 
 export type TraceLine = Readonly<z.output<typeof line>>;
 
-const newLine = z.object({
+/** The first line of some form in the logs of a run. */
+export interface NewLine {
   /** Such as `n1.log:25`. */
-  source: z.string().max(1000),
-  text: z.string().max(2000),
-  /** How many lines of that form the log of this node has. */
-  count: z.int().positive(),
-});
-
-/** The first line of a form that no node had logged before. */
-export type NewLine = Readonly<z.output<typeof newLine>>;
+  readonly source: string;
+  readonly text: string;
+  /** How many lines of that form the logs have. */
+  readonly count: number;
+}
 
 // The fields with defaults are absent in files of earlier versions.
 export const traceSchema = z.object({
@@ -50,8 +48,6 @@ export const traceSchema = z.object({
   values: z.array(z.string().min(1).max(1000)).max(100).readonly().default([]),
   /** The lines in the order of their times. */
   lines: z.array(line).max(10_000).readonly(),
-  /** The few new lines that are most likely to explain the violation. */
-  newLines: z.array(newLine).max(100).readonly().optional(),
   /** The number of further log lines of that time, for which there was no room. */
   omitted: z.int().nonnegative().default(0),
 });

@@ -39,6 +39,7 @@ import { capitalize, formatKey, formatList, toShownOperation, truncate } from ".
 import type { Proof } from "./messages.js";
 import { explainPattern, rankHarm } from "./patterns.js";
 import { checkerName } from "./result-schemas.js";
+import { MISSED_LIMIT, nameSignature } from "./signature.js";
 import { collectFaults } from "./spans.js";
 import { type Story, tellStory } from "./story.js";
 import {
@@ -49,7 +50,6 @@ import {
   type PlacedSymptom,
   type Symptom,
 } from "./symptoms.js";
-import type { NewLine } from "./trace.js";
 import { type TrialTable, tabulateTrials } from "./trial-table.js";
 
 export type { Picture };
@@ -76,8 +76,10 @@ export const violationSchema = z.object({
   operations: z.array(z.int()).readonly(),
 });
 
-/** A distinct defect. */
+/** One kind of violation in a history, with a counterexample. */
 export interface Violation extends Readonly<z.output<typeof violationSchema>> {
+  /** The short name of its defect, such as `lost-writes`. Violations with the same one are one defect. */
+  readonly signature: string;
   /** The name with its definition, and the property that it violates. It may be empty. */
   readonly meaning: string;
   /** How often it occurred, when it was seen, and what followed from it. It may be empty. */
@@ -105,16 +107,12 @@ export interface Violation extends Readonly<z.output<typeof violationSchema>> {
 export interface IllustratedViolation {
   readonly violation: Violation;
   readonly picture: Picture;
-  /** The kind of its symptom, such as "lost write", and then those of the symptoms that it explains. */
-  readonly kinds?: readonly string[];
-  /** Set if the pattern is "split brain": the pattern by which that showed. */
-  readonly symptom?: Pattern;
-  /** What tells it from other defects of its pattern; see `Finding`. */
-  readonly variant?: string;
+  /** Its signature, and those of the less harmful symptoms that follow from it. Absent: only its own. */
+  readonly signatures?: readonly string[];
+  /** The positions of the trials in which it was seen, from 0. The first is that of its story. */
+  readonly trials?: readonly number[];
   /** Absent if the violation is about the whole run, or if nothing is known about faults. */
   readonly story?: Story;
-  /** What the nodes of an external database first logged shortly before the violation. */
-  readonly newLines?: readonly NewLine[];
 }
 
 export interface Diagnosis {
@@ -169,11 +167,7 @@ export function diagnose({
   }));
 
   return {
-    violations: defects.map((defect) => ({
-      ...describeDefect(defect, context),
-      kinds: [defect.symptom, ...defect.effects].map(nameKind),
-      variant: defect.symptom.variant,
-    })),
+    violations: defects.map((defect) => describeDefect(defect, context)),
     table: tabulateTrials(ofTrials, context),
   };
 }
@@ -200,7 +194,7 @@ function markDamagedKeys({ history, verdict }: Context): (occurrence: Occurrence
 
 /* Distinct defects */
 
-interface Defect {
+interface SymptomGroup {
   readonly symptom: PlacedSymptom;
   /** The less harmful symptoms that follow from it. */
   readonly effects: PlacedSymptom[];
@@ -218,22 +212,22 @@ const FOLLOWS: { readonly [pattern in Pattern]?: (other: Symptom) => boolean } =
   "new-old inversion": ({ checker }) => checker === "linearizable",
 };
 
-/**
- * Names the kind of a symptom, by which runs are compared. An old value can show in several ways,
- * and which of them a history has is chance, so all of them are of the kind "stale read".
- */
-function nameKind(symptom: Symptom): string {
-  const { pattern } = symptom;
-  const isOldValue = pattern === "stale cas" || rankHarm(pattern) >= rankHarm("stale read");
-  return isOldValue && FOLLOWS["stale cas"]!(symptom) ? "stale read" : pattern;
+function findSignature(symptom: Symptom, { verdicts }: RunVerdict): string {
+  const isLimit = verdicts.some(
+    ({ checker, role }) => checker === symptom.checker && role === "limit",
+  );
+  return isLimit ? MISSED_LIMIT : nameSignature(symptom);
 }
 
 /**
  * Groups symptoms, which are sorted by harm, into defects. A symptom is a defect of its own if it
  * has an occurrence that no more harmful symptom accounts for.
  */
-function groupSymptoms(symptoms: readonly PlacedSymptom[], context: Context): readonly Defect[] {
-  const defects: Defect[] = [];
+function groupSymptoms(
+  symptoms: readonly PlacedSymptom[],
+  context: Context,
+): readonly SymptomGroup[] {
+  const defects: SymptomGroup[] = [];
   for (const symptom of symptoms) {
     // Each known defect takes the occurrences that it accounts for, until none is left.
     let own = symptom.occurrences;
@@ -306,7 +300,7 @@ const count = ({ total, occurrences }: Symptom): number =>
 const CANDIDATES_MAX = 30;
 
 /** Puts a defect into words, with the counterexample that is easiest to follow. */
-function describeDefect(defect: Defect, context: Context): IllustratedViolation {
+function describeDefect(defect: SymptomGroup, context: Context): IllustratedViolation {
   const { history, verdict, config } = context;
   const { symptom } = defect;
 
@@ -355,6 +349,7 @@ function describeDefect(defect: Defect, context: Context): IllustratedViolation 
   const violation: Violation = {
     checker: symptom.checker,
     pattern,
+    signature: findSignature(symptom, verdict),
     title: isSplit ? `${pattern}: ${title}` : title,
     meaning: definition === null ? "" : `${capitalize(term)}${property}: ${definition}.`,
     circumstances: circumstances.filter((text) => text !== "").join(" "),
@@ -374,7 +369,13 @@ function describeDefect(defect: Defect, context: Context): IllustratedViolation 
   return {
     violation,
     picture: (hasPath ? drawPath(miss) : null) ?? picture,
-    symptom: isSplit ? symptom.pattern : undefined,
+    signatures: [
+      ...new Set([symptom, ...defect.effects].map((one) => findSignature(one, verdict))),
+    ],
+    trials: [...new Set([example, ...symptom.occurrences].map(({ trial }) => trial))].flatMap(
+      (trial) =>
+        trial === null ? [] : listTrials(history).findIndex(({ from }) => from === trial.from),
+    ),
     story: story ?? undefined,
   };
 }
@@ -420,7 +421,10 @@ function rankExample({ delivery, causes, miss }: Candidate): number {
 }
 
 /** Names the level that a defect violates, as in ` (not linearizable)`, if it violates one. */
-function describeViolatedLevel({ symptom, effects }: Defect, { verdicts }: RunVerdict): string {
+function describeViolatedLevel(
+  { symptom, effects }: SymptomGroup,
+  { verdicts }: RunVerdict,
+): string {
   const checkers = [symptom, ...effects].map(({ checker }) => checker);
   const level = verdicts.find(
     ({ checker }) => isAmong(checker, ["linearizable", "isolation"]) && checkers.includes(checker),
@@ -429,7 +433,7 @@ function describeViolatedLevel({ symptom, effects }: Defect, { verdicts }: RunVe
 }
 
 /** Lists the divergence and the anomalies that came with a defect. */
-function describeEffects({ symptom, effects }: Defect): string {
+function describeEffects({ symptom, effects }: SymptomGroup): string {
   const titles = effects
     .filter(({ pattern }) => pattern !== symptom.pattern)
     .filter(({ checker }) => isAmong(checker, ["converges", "isolation"]))
@@ -466,7 +470,7 @@ function listEarliest({ occurrences }: PlacedSymptom, { faults }: History): read
 }
 
 /** Says when a defect showed first. The story may be about a later occurrence that is clearer. */
-function describeSighting({ symptom, effects }: Defect, history: History): string {
+function describeSighting({ symptom, effects }: SymptomGroup, history: History): string {
   const [first] = listEarliest(symptom, history);
   // Other tools may have injected faults without recording them.
   if (first!.at === null || (history.run === undefined && history.faults.length === 0)) return "";

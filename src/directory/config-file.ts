@@ -60,7 +60,7 @@ function upgradeTrial(trial: unknown, nodes: readonly string[]): unknown {
   // If the lines cannot be read any more, the instructions still run, but the walk is not shrunk by its steps.
   const walk = Array.isArray(lines)
     ? parseWalk(
-        lines.filter((line) => typeof line === "string"),
+        lines.filter((line) => typeof line === "string" && line !== "again for each node"),
         nodes,
       )
     : null;

@@ -13,9 +13,6 @@ export const RUN_FILES = {
   verdict: "verdict.json",
   report: "report.html",
   messages: "messages.jsonl",
-  failures: "failures.json",
-  shrunk: "shrunk.json",
-  regression: "regression.yaml",
   traces: "traces.json",
   log: "kvtest.log",
 } as const;

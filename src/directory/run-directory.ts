@@ -18,7 +18,7 @@ import { checkerName, validity } from "../diagnosis/result-schemas.js";
 import type { Scorecard } from "../diagnosis/scorecard.js";
 import { type Trace, traceSchema } from "../diagnosis/trace.js";
 import type { TrialTable } from "../diagnosis/trial-table.js";
-import { type Violation, violationSchema } from "../diagnosis/violations.js";
+import { type Violation } from "../diagnosis/violations.js";
 import { parseConfigFile, parseTrials } from "./config-file.js";
 import { RUN_FILES, recordRunAsInput } from "./files.js";
 
@@ -26,8 +26,6 @@ import { RUN_FILES, recordRunAsInput } from "./files.js";
 const BYTES_MAX = {
   config: 2 ** 20,
   faults: 16 * 2 ** 20,
-  failures: 16 * 2 ** 20,
-  shrunk: 16 * 2 ** 20,
   verdict: 256 * 2 ** 20,
   messages: 256 * 2 ** 20,
   traces: 16 * 2 ** 20,
@@ -62,43 +60,8 @@ export function readConfig(dir: string): ParseResult<RunConfig> {
 export function readTrials(
   dir: string,
   { nodes }: Pick<RunConfig, "nodes">,
-  file: "faults" | "shrunk" = "faults",
 ): ParseResult<readonly Trial[]> {
-  return parse(dir, file, (text) => parseTrials(JSON.parse(text), nodes));
-}
-
-/**
- * The content of `failures.json`: in how many reruns these trials had a violation.
- */
-export interface Failures extends Readonly<z.output<typeof failures>> {
-  readonly trials: readonly Trial[];
-}
-
-const failures = z
-  .object({
-    hits: z.int().positive(),
-    reruns: z.int(),
-    /** The further reruns that did not reach the situation. */
-    missed: z.int().nonnegative().default(0),
-    /** In how many reruns each kind of violation showed, such as "lost write". */
-    symptoms: z.record(z.string(), z.int().positive()).default({}),
-    /** What a rerun must go through to count: situations, and effects of faults. */
-    needs: z.array(z.string()).readonly().default([]),
-    /** Whether a rerun has failed on a cluster that had passed another. If not, it may need a new one. */
-    allowsReuse: z.boolean().default(false),
-  })
-  .refine(({ hits, reruns }) => hits <= reruns);
-
-/** Reads `failures.json`. Returns null if nothing was measured, or the file is invalid. */
-export function readFailures(dir: string, { nodes }: Pick<RunConfig, "nodes">): Failures | null {
-  const read = parse(dir, "failures", (text): ParseResult<Failures> => {
-    const json: unknown = JSON.parse(text);
-    const trials = parseTrials(json, nodes);
-    return trials.ok && trials.value.length > 0
-      ? { ok: true, value: { ...failures.parse(json), trials: trials.value } }
-      : { ok: false, problems: [] };
-  });
-  return read.ok ? read.value : null;
+  return parse(dir, "faults", (text) => parseTrials(JSON.parse(text), nodes));
 }
 
 /**
@@ -111,16 +74,6 @@ export function readVerdict(dir: string): StoredVerdict | null {
     return parsed.success ? { ok: true, value: parsed.data } : { ok: false, problems: [] };
   });
   return read.ok ? read.value : null;
-}
-
-/** Reads the first violation in `verdict.json`. Returns null if it has none, or is invalid. */
-export function readViolation(dir: string) {
-  const schema = z.object({ violations: z.array(violationSchema.extend({ time: z.number() })) });
-  const read = parse(dir, "verdict", (text) => ({
-    ok: true,
-    value: schema.parse(JSON.parse(text)),
-  }));
-  return (read.ok && read.value.violations[0]) || null;
 }
 
 /**

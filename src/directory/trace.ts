@@ -3,7 +3,6 @@
  * of its operations, and what the nodes logged at that time.
  */
 
-import { minBy, uniqBy } from "es-toolkit";
 import { isArray, type Json } from "../../checker/base/json.js";
 import { addTo } from "../../checker/base/lists.js";
 import { memoize } from "../../checker/base/memoize.js";
@@ -24,7 +23,7 @@ import { formatExchange, shorten } from "../core/exchange-text.js";
 import { hideSecrets } from "../core/secrets.js";
 import { matchNames } from "../diagnosis/format.js";
 import type { Story } from "../diagnosis/story.js";
-import type { NewLine, Trace, TraceLine } from "../diagnosis/trace.js";
+import type { Trace, TraceLine } from "../diagnosis/trace.js";
 import type { Violation } from "../diagnosis/violations.js";
 import type { LogLine, RecordedActivity, TimedExchange } from "./activity.js";
 
@@ -83,48 +82,8 @@ export function traceViolation(violation: Violation, source: TraceSource): Trace
     lines: [...requests, ...lines]
       .map((line) => ({ ...line, text: shortenText(line.text, names) }))
       .toSorted((a, b) => a.time - b.time),
-    newLines:
-      storySpan === null
-        ? []
-        : findNewLines(storySpan, operations, source.logs).map((line) => ({
-            ...line,
-            text: shortenText(line.text, names),
-          })),
     omitted,
   };
-}
-
-/** A finding has room for this many new lines. */
-export const NEW_LINES_MAX = 2;
-
-/**
- * Finds what first appears during a story: lines of a form that no node has logged before. Failures
- * come first, then the node that gave the last answer of the proof, and then the latest lines.
- */
-function findNewLines(
-  { from, to }: { readonly from: number; readonly to: number },
-  operations: readonly Operation[],
-  logs: readonly LogLine[],
-): readonly NewLine[] {
-  const suspects = operations.slice(-1).map(findAnsweringNode);
-  const rank = (line: LogLine): number =>
-    2 * Number(isFailure(line)) + Number(suspects.includes(line.node));
-  const candidates = [...groupByForm(logs).values()]
-    .map((lines) => ({ lines, first: minBy(lines, ({ time }) => time)! }))
-    .filter(({ first }) => first.time >= from && first.after <= to)
-    .toSorted(
-      ({ first: a }, { first: b }) => rank(b) - rank(a) || b.time - a.time || a.number - b.number,
-    );
-
-  // A node gets one line. Of those that it wrote at once, the others follow from the first.
-  return uniqBy(candidates, ({ first }) => first.node)
-    .slice(0, NEW_LINES_MAX)
-    .toSorted((a, b) => a.first.time - b.first.time)
-    .map(({ lines, first }) => ({
-      source: `${first.node}.log:${first.number}`,
-      text: hideSecrets(first.text),
-      count: lines.filter(({ node }) => node === first.node).length,
-    }));
 }
 
 /**

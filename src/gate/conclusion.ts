@@ -1,11 +1,18 @@
 /** Tells the records of a search as one run. They may be those of one process, or of many parts. */
 
+import { partition } from "es-toolkit";
 import type { Remark } from "../../checker/run/run-record.js";
 import type { Validity } from "../../checker/verdict.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import { UNCOUNTED_MESSAGES } from "../core/trial.js";
+import { isOfReruns } from "../rerun/policy.js";
 import { type ClusterRecord, listClusterRecords, type SearchRecord } from "../search/records.js";
-import { type JoinedClusters, joinClusters, joinReasons } from "../search/summary.js";
+import {
+  type JoinedClusters,
+  joinClusters,
+  joinReasons,
+  type RerunResults,
+} from "../search/summary.js";
 import { judgeSearch, type SearchShare, type SearchVerdict } from "./evidence.js";
 
 /** What a search is to show, as plain data. The file of results has it, so a merge needs no suite. */
@@ -45,14 +52,23 @@ export function describeScope(
 }
 
 /** Whether one of the clusters on which the verdict rests has run, so that there is something to tell. */
-export const canConclude = (scope: SearchScope, records: readonly SearchRecord[]): boolean =>
-  listDeciding(judgeSearch(scope.shares, records), records).some(({ summary }) => summary);
+export function canConclude(scope: SearchScope, all: readonly SearchRecord[]): boolean {
+  const records = all.filter((record) => !isOfReruns(record));
+  return listDeciding(judgeSearch(scope.shares, records), records).some(({ summary }) => summary);
+}
 
 /**
- * Judges the records of a search whose clusters have all ended.
- * @throws Error with the reason why they failed, unless `canConclude`
+ * Judges the records of a search whose clusters have all ended. Reruns follow only a violation, so
+ * they do not change the verdict.
+ *
+ * @throws Error with the reason why the clusters failed, unless `canConclude`
  */
-export function concludeSearch(scope: SearchScope, records: readonly SearchRecord[]): Conclusion {
+export function concludeSearch(
+  scope: SearchScope,
+  all: readonly SearchRecord[],
+  baselines: RerunResults["baselines"],
+): Conclusion {
+  const [ofReruns, records] = partition(all, isOfReruns);
   const verdict = judgeSearch(scope.shares, records);
   const clusters = listClustersInOrder(records);
   const deciding = listDeciding(verdict, records);
@@ -61,7 +77,10 @@ export function concludeSearch(scope: SearchScope, records: readonly SearchRecor
     throw new Error(because || (clusters.at(-1)?.because ?? verdict.missing?.because));
   }
 
-  const joined = joinClusters(clusters, deciding);
+  const joined = joinClusters(clusters, deciding, {
+    clusters: listClusterRecords(ofReruns),
+    baselines,
+  });
   const missing = verdict.status === "valid" ? scope.untestedPromise : verdict.missing;
   if (missing !== undefined) {
     const { nextStep, because: reason } = missing;

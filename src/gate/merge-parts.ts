@@ -14,9 +14,10 @@ import {
   type SearchRecord,
 } from "../search/records.js";
 import { findDifference, findResultFolders, type ResultsHeader } from "../search/results-file.js";
+import type { SavedBaseline } from "../search/summary.js";
 import { canConclude, concludeSearch } from "./conclusion.js";
 import { type RecordedSearch, readSuiteFile, type SuiteFile } from "./suite-file.js";
-import { decideOutcome, describeFailure, type TestResult } from "./test-result.js";
+import { type Attempt, decideOutcome, describeFailure, type TestResult } from "./test-result.js";
 
 export interface MergedParts {
   readonly header: ResultsHeader;
@@ -99,14 +100,12 @@ function mergeTest(
   const { scope } = searches[0]!;
   if (!canConclude(scope, records)) return results;
 
-  const { status, because, ...joined } = concludeSearch(scope, records);
+  const baselines = listBaselines(lastAttempts);
+  const { status, because, ...joined } = concludeSearch(scope, records, baselines);
   const decided = decideOutcome(test, { status, because });
-  const shown = lastAttempts.find((one) => one.dir === joined.dir);
   const attempt = {
     ...joined,
     ...decided,
-    story: shown?.story ?? joined.story,
-    shrunkDir: shown?.shrunkDir,
     command: status === "invalid" ? joined.command : lastAttempts[0]!.command,
     seed,
     tookMs,
@@ -120,4 +119,15 @@ function selectEvidence({ records, wasRetried }: RecordedSearch): readonly Searc
   const settled = keepSettled(records);
   const failed = listClusterRecords(settled).filter(({ status }) => status === "invalid");
   return wasRetried ? failed : settled;
+}
+
+/** The baseline of each defect is that of the first part which has measured one. */
+function listBaselines(attempts: readonly Attempt[]): ReadonlyMap<string, SavedBaseline> {
+  const entries = attempts.flatMap(({ defects, violations }) =>
+    defects.flatMap(({ name, baseline }, i) => {
+      const { dir } = violations[i]!;
+      return baseline && dir ? [[name, { dir, baseline }] as const] : [];
+    }),
+  );
+  return new Map(entries.toReversed());
 }

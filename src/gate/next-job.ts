@@ -30,12 +30,12 @@ export interface ShareState {
   readonly subject: string | null;
   /** Set if that cluster has just started. It then gets no job that would make it end unused. */
   readonly isFirst?: boolean;
-  /** Whether the search uses its time even if it can no longer pass, as a campaign does. */
+  /** Whether the search uses its time even if its verdict is unknown, and no more after a failure, as a campaign does. */
   readonly goesOn?: boolean;
 }
 
 /** In less time, a walk would hardly get beyond its first step. */
-const TRIAL_MIN_MS = 2000;
+export const TRIAL_MIN_MS = 2000;
 /**
  * What a trial usually takes. One that runs counts for at least this long, so that the clusters which
  * ask at the same moment get different shares. It is also what a change of the subject is taken to cost.
@@ -66,14 +66,15 @@ export function chooseJob(state: ShareState): JobLabel | null {
     return free;
   };
 
-  // A second cluster without a verdict settles that there is no pass.
+  // A second cluster without a verdict settles that there is no pass. After a violation, the search
+  // goes on for further defects.
   const lacks = listLacks(shares, records);
   const isDoubted = lacks.some(({ kind, tries }) => kind === "verdict" && tries > 0);
-  if (isDoubted && !goesOn) return null;
+  const isViolated = listClusterRecords(records).some(({ status }) => status === "invalid");
+  if (isDoubted && !isViolated && !goesOn) return null;
 
-  // After a violation each share still gets its first trial, so that one defect hides no other.
-  const hasFailed =
-    isDoubted || listClusterRecords(records).some(({ status }) => status === "invalid");
+  // Each share then still gets its first trial, so that one defect hides no other.
+  const hasFailed = isDoubted || isViolated;
   const timed = shares.filter(
     ({ name, share, count }) => share > 0 && (count === undefined || number(name) < count),
   );
@@ -106,7 +107,7 @@ export function chooseJob(state: ShareState): JobLabel | null {
       effect,
     };
   }
-  if ((hasFailed && !goesOn) || isOver) return null;
+  if (isOver) return null;
 
   const measureUse = ({ name, share }: SearchShare): number => {
     const endedMs = sumBy(trials, (one) => (one.share === name ? one.tookMs : 0));

@@ -4,7 +4,8 @@ import { dirname, relative } from "node:path";
 import { errorMessage } from "../../checker/base/text.js";
 import { groupSituations } from "../../checker/run/situations.js";
 import type { RunObserver } from "../core/observer.js";
-import { formatList } from "../diagnosis/format.js";
+import { type Defect, describeBaseline, describeCount, labelDefect } from "../diagnosis/defects.js";
+import { capitalize, formatList } from "../diagnosis/format.js";
 import { writeFileAtomically } from "../directory/create-run.js";
 import { updateIndex } from "../directory/update-index.js";
 import { type Html, html } from "../report/chart/html.js";
@@ -85,7 +86,7 @@ export function renderSuite(suite: FinishedSuite, dir: string): string {
 
 function renderTest(result: TestResult, id: string, pageDir: string): Html {
   const { name, because, outcome, flaky, attempts } = result;
-  const { outline, verdict, story, details, dir, shrunkDir, command } = attempts.at(-1)!;
+  const { outline, verdict, defects, details, dir, command } = attempts.at(-1)!;
   // A test can also pass with an unknown verdict, or with the violation that it expects.
   const isClean = outcome === "pass" && verdict === "valid" && outline !== undefined;
   const reason = isClean ? `It held: ${outline.title}.` : because;
@@ -95,17 +96,31 @@ function renderTest(result: TestResult, id: string, pageDir: string): Html {
     untested.length > 0 && `Not tested: ${[...new Set(untested)].join("; ")}.`,
   ];
 
-  const shown = shrunkDir ?? dir;
-  const path = shown && relative(pageDir, shown).split("/").map(encodeURIComponent).join("/");
+  const isTold = outcome === "fail" && defects.length > 0;
   const label = flaky ? `flaky: passed at attempt ${attempts.length}` : LABELS[outcome];
-  const content = html`${outcome === "fail" && story.length > 0 ? renderDiagram(story) : html`<p>${reason}</p>`}
+  const content = html`${isTold ? defects.map((defect, place) => renderDefect(defect, place, pageDir)) : html`<p>${reason}</p>`}
 ${outline ? renderScores(outline.scorecard) : null}
 ${listLogged(attempts).map((text) => html`<p>${text}</p>`)}
-${path ? html`<p><a href="${path}/${PAGE_FILES.run}">Open the report</a></p>` : null}
+${isTold ? null : linkReport(dir, pageDir)}
 <details><summary>What was tested, and how to repeat it</summary>
 ${facts.map((text) => (text ? html`<p>${text}</p>` : null))}
-${details.length === 0 ? null : renderDiagram(details)}
+${isTold || details.length === 0 ? null : renderDiagram(details)}
 ${renderSituations(groupSituations(outline?.reached ?? null))}
 <pre tabindex="0">${command}</pre></details>`;
   return renderSection(id, `${name}: ${label}`, null, content);
+}
+
+function renderDefect(defect: Defect, place: number, pageDir: string): Html {
+  const { title, story, baseline, dir, command } = defect;
+  return html`<h3>${labelDefect(place)}. ${capitalize(title)} <span class="note">${describeCount(defect)}</span></h3>
+${renderDiagram(story)}
+${baseline ? html`<p>${describeBaseline(baseline)}</p>` : null}
+<pre tabindex="0">${command}</pre>
+${linkReport(dir, pageDir)}`;
+}
+
+function linkReport(dir: string | null, pageDir: string): Html | null {
+  if (dir === null) return null;
+  const path = relative(pageDir, dir).split("/").map(encodeURIComponent).join("/");
+  return html`<p><a href="${path}/${PAGE_FILES.run}">Open the report</a></p>`;
 }

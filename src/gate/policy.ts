@@ -30,7 +30,7 @@ export interface GatePlan {
   readonly failFast?: boolean;
   /** Whether each cluster is the only one that the database can have. Default: no. */
   readonly isAttached?: boolean;
-  /** Whether the search uses its time after a violation too. Default: no. */
+  /** As `goesOn` of `ShareState`. Default: no. */
   readonly isCampaign?: boolean;
 }
 

@@ -24,8 +24,7 @@ interface SuiteState {
 }
 
 /** Follows the tests of a suite, where an observer follows a single run. */
-export interface SuiteDisplay
-  extends Pick<TestControls, "onAttempt" | "onProgress" | "onShrinking"> {
+export interface SuiteDisplay extends Pick<TestControls, "onAttempt" | "onProgress"> {
   readonly onResult?: (result: TestResult) => void;
   readonly onChange?: (state: SuiteState) => void;
 }

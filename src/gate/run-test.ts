@@ -3,7 +3,6 @@
 import { mkdirSync, readdirSync } from "node:fs";
 import { basename, join, relative } from "node:path";
 import { listSubjects } from "../config/further-tests.js";
-import { readRecordedTest, restoreRecorded } from "../config/recorded.js";
 import { withSeed } from "../config/resolve-test.js";
 import type { SuiteTest } from "../config/suite.js";
 import { needsLoad } from "../core/expectation.js";
@@ -11,18 +10,18 @@ import { completeObserver, type RunObserver, SILENT_OBSERVER } from "../core/obs
 import type { ResolvedTest } from "../core/resolved-test.js";
 import { hideInCommand } from "../core/secrets.js";
 import { type TrialReport } from "../core/trial.js";
-import { requireValue, UsageError } from "../core/usage-error.js";
+import { UsageError } from "../core/usage-error.js";
 import { updateLatestLink } from "../directory/create-run.js";
 import { CLUSTERS_DIR } from "../directory/files.js";
 import type { RunControls } from "../harness/run-controls.js";
 import { describeRunError } from "../harness/worker.js";
-import { addSlowWalks, listTurns } from "../plan/walk.js";
-import { NO_TAKEOVER, repeatViolation } from "../rerun/repeat-violation.js";
-import type { RerunsInput } from "../rerun/reruns.js";
+import { addSlowWalks } from "../plan/repeat-walk.js";
+import { isOfReruns, NO_TAKEOVER } from "../rerun/policy.js";
 import type { FinishedRun } from "../run/result.js";
 import type { SearchProgress } from "../search/policy.js";
 import {
   type ClusterRecord,
+  keepSettled,
   listClusterRecords,
   listTrialRecords,
   type SearchRecord,
@@ -31,6 +30,7 @@ import { runSearch, type SearchOptions } from "../search/search.js";
 import { joinClusters, summarizeRun } from "../search/summary.js";
 import { limitJobs, type Runner } from "../search/workers.js";
 import { type Conclusion, concludeSearch, describeScope } from "./conclusion.js";
+import { FoundDefects } from "./found-defects.js";
 import { createGatePolicy, describeProgress, type GatePlan } from "./policy.js";
 import type { SelectedSuite, SelectedTest } from "./select-tests.js";
 import { joinShares } from "./shares.js";
@@ -43,14 +43,13 @@ import {
   shouldRetry,
   type TestResult,
 } from "./test-result.js";
+import { addReruns, leaveOutReruns } from "./with-reruns.js";
 
 export interface TestControls extends Pick<SearchOptions, "out" | "failFast" | "observer"> {
   readonly signal: AbortSignal;
   /** An attempt begins. They count from 1. */
   readonly onAttempt?: (selected: SelectedTest, attempt: number) => void;
   readonly onProgress?: (progress: SearchProgress) => void;
-  /** A search has failed, and uses the rest of its time to shrink its story. */
-  readonly onShrinking?: RerunsInput["onProgress"];
 }
 
 interface TestContext extends TestControls {
@@ -85,62 +84,17 @@ export async function runTest(
     attempts.push(await runAttempt({ ...selected, seed, attempt: attempts.length + 1 }, context));
   } while (shouldRetry(test, attempts) && !signal.aborted);
 
-  const last = attempts.pop()!;
-  const isProven = countsIfInterrupted(last);
-  if (signal.aborted && !isProven) return null;
+  const last = attempts.at(-1)!;
+  if (signal.aborted && !countsIfInterrupted(last)) return null;
 
   // An interrupted search has its violation in its records, and can still use the rest of its time.
   const isOpen = isSearch(selected) && signal.aborted;
-  const isShrunk = isProven && isSearch(selected) && !isOpen && !context.failFast;
-  attempts.push({ ...last, ...(isShrunk && (await shrinkStory(test, last, context))) });
-
   const { outcome, because } = last;
   const flaky = outcome === "pass" && attempts.length > 1;
   const { name, expected, expect } = test;
   const result: TestResult = { name, index, expected, expect, outcome, because, flaky, attempts };
   if (!isOpen) context.append({ kind: "result", result });
   return result;
-}
-
-/**
- * A gate that has failed early uses the rest of its time to shrink the story. Returns null if no
- * rerun has failed in time. Whatever happens here, the test stays failed.
- */
-async function shrinkStory(
-  { resolved }: SuiteTest,
-  { dir, tookMs }: Attempt,
-  context: TestContext,
-) {
-  const { warning } = completeObserver(context.observer);
-  const { campaign, forMs, jobs } = context.selected;
-  const leftMs = forMs - tookMs;
-  if (campaign || leftMs <= 0 || dir === null || resolved.test.database.isAttached) return null;
-
-  const overdue = new AbortController();
-  const timer = setTimeout(() => overdue.abort(), leftMs);
-  try {
-    const recorded = requireValue(readRecordedTest(dir), "cannot read the run:");
-    // A violation may come before the first trial.
-    if (recorded.written === null) return null;
-
-    const { story, shown } = await repeatViolation({
-      dir,
-      resolved: requireValue(restoreRecorded(resolved.loaded, recorded), "cannot repeat the run:"),
-      out: join(context.dir, "reruns"),
-      failFast: false,
-      jobs,
-      signal: AbortSignal.any([context.signal, overdue.signal]),
-      onProgress: context.onShrinking,
-      onRecord: (record) => context.append({ kind: "rerun", ...record }),
-      warning,
-    });
-    return story ? { story, shrunkDir: shown!.summary!.dir! } : null;
-  } catch (error) {
-    warning(`the story was not shrunk: ${describeRunError(error)}`);
-    return null;
-  } finally {
-    clearTimeout(timer);
-  }
 }
 
 /** A test with the seed of one of its attempts. They count from 1. */
@@ -236,24 +190,41 @@ async function search(
   // Limits on latency would be missed beside other clusters.
   const hasLoadLimits = resolved.test.limits?.some(needsLoad) === true;
   const policy = createGatePolicy(plan);
+  const settled = [...(earlier?.open.filter((record) => record.seed === seed) ?? []), ...proofs];
+
+  // Reruns need a cluster of their own, and a time of which they can have a share.
+  const hasReruns = !plan.failFast && !plan.isAttached && plan.forMs < Infinity;
+  const defects = new FoundDefects({
+    resolved,
+    out: context.out,
+    searchId: `${basename(context.dir)} ${seed}`,
+    forMs: plan.forMs,
+    warning: completeObserver(context.observer).warning,
+  });
+  if (hasReruns) defects.update(keepSettled(settled), []);
+
   const { records, mistake } = await runSearch({
-    policy,
+    policy: addReruns(policy, () => defects.listPlans()),
     out,
     signal: context.signal,
     observer: context.observer,
-    earlier: [...(earlier?.open.filter((record) => record.seed === seed) ?? []), ...proofs],
+    earlier: settled,
     jobs: await limitJobs(resolved, selected.jobs ?? (hasLoadLimits ? 1 : null)),
     failFast: plan.failFast === true,
     runCluster: (subject, controls) => run(subject, controls),
-    onRecord,
-    onTick: (state) => context.onProgress?.(describeProgress(plan, state)),
+    onRecord(record, state) {
+      onRecord(record);
+      if (hasReruns) defects.update(state.records, state.others);
+    },
+    onTick: (state) => context.onProgress?.(describeProgress(plan, leaveOutReruns(state))),
   });
+  if (hasReruns) defects.update(records, []);
 
-  const verdict = policy.judge(records);
+  const verdict = policy.judge(records.filter((record) => !isOfReruns(record)));
   const isToBlame =
     verdict.deciding.some(({ isMistake }) => isMistake) || listTrialRecords(records).length === 0;
   if (mistake !== null && verdict.status === "unknown" && isToBlame) throw mistake;
-  return concludeSearch(scope, records);
+  return concludeSearch(scope, records, defects.listBaselines(records));
 }
 
 /** A killed process may have recorded a violation in a history, and not yet in its results. */
@@ -296,8 +267,7 @@ async function runAlone(
   run: RunCluster,
   context: TestContext,
 ): Promise<Conclusion> {
-  const turns = resolved.written && listTurns(resolved.written, resolved);
-  const written = turns && addSlowWalks(turns, resolved);
+  const written = resolved.written && addSlowWalks(resolved.written, resolved);
   const reports: TrialReport[] = [];
   const given = completeObserver(context.observer);
   const observer: RunObserver = {
@@ -311,7 +281,9 @@ async function runAlone(
 
   const ended = await run({ ...resolved, written }, { observer });
   const { status, because } = ended.verdict;
-  const hasStalled = reports.slice(turns?.length ?? Infinity).some((one) => one.hasStalled);
+  const hasStalled = reports
+    .slice(resolved.written?.length ?? Infinity)
+    .some((one) => one.hasStalled);
   if (status === "valid" && hasStalled) throw new Error(NO_TAKEOVER);
 
   const only = [{ status, because, summary: summarizeRun(ended) }];

@@ -1,6 +1,5 @@
 /** What a suite or a campaign appends to its file of results, and how that is read again. */
 
-import type { RerunRecord } from "../rerun/reruns.js";
 import type { SearchRecord } from "../search/records.js";
 import { type ResultsFile, readResultsFile } from "../search/results-file.js";
 import type { SearchScope } from "./conclusion.js";
@@ -20,10 +19,7 @@ interface SearchStart {
 type TestRecord = SearchRecord & { readonly test: string; readonly seed: number };
 
 export type SuiteLine =
-  | SearchStart
-  | TestRecord
-  | { readonly kind: "result"; readonly result: TestResult }
-  | (RerunRecord & { readonly kind: "rerun" });
+  SearchStart | TestRecord | { readonly kind: "result"; readonly result: TestResult };
 
 /** The search of one attempt at a test. */
 export interface RecordedSearch extends Pick<SearchStart, "test" | "seed" | "scope"> {

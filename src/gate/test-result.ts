@@ -5,7 +5,7 @@ import { toValidity, type Validity } from "../../checker/verdict.js";
 import type { SuiteTest } from "../config/suite.js";
 import { hideInCommand } from "../core/secrets.js";
 import type { NextStep } from "../diagnosis/advice.js";
-import type { SuiteViolation } from "../diagnosis/defect-summary.js";
+import type { Defect, SuiteViolation } from "../diagnosis/defects.js";
 import type { Outline } from "../diagnosis/outline.js";
 
 /** The outcome is unknown if the test is inconclusive and the suite does not accept that. */
@@ -23,14 +23,12 @@ export interface Attempt {
   readonly verdict: Validity;
   readonly outcome: TestOutcome;
   readonly because: string;
-  /** Its distinct defects, of all its clusters. */
+  /** The defects of all its clusters, the most harmful first. */
+  readonly defects: readonly Defect[];
+  /** The first violation of each of those. */
   readonly violations: readonly SuiteViolation[];
-  /** The stories of all its defects, as lines. */
+  /** Those defects in full, as lines. */
   readonly details: readonly string[];
-  /** The story of its first defect, as lines; shrunk if there was time. Empty if it has none. */
-  readonly story: readonly string[];
-  /** The folder of the rerun that the story is from, if it was shrunk. */
-  readonly shrunkDir?: string;
   /** The failures that nodes have logged, in a sentence for each cluster that has any. */
   readonly logged: readonly string[];
   /** What the user can do if there is no outline. */
@@ -72,9 +70,9 @@ export function describeFailure(
     seed: 0,
     command: hideInCommand(command),
     verdict: "unknown",
+    defects: [],
     violations: [],
     details: [],
-    story: [],
     logged: [],
     nextStep,
     tookMs: 0,

@@ -13,6 +13,7 @@ import type { Test } from "../config/test.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import type { RunConfig } from "../core/test-spec.js";
 import { requireValue } from "../core/usage-error.js";
+import { type Defect, listDefects } from "../diagnosis/defects.js";
 import { addFindings } from "../diagnosis/diagnosis-text.js";
 import { scoreVerdict } from "../diagnosis/scorecard.js";
 import { type Diagnosis, diagnose } from "../diagnosis/violations.js";
@@ -36,6 +37,8 @@ interface CheckedRun extends NamedResults, Scored, Diagnosis {
   readonly status: Validity;
   /** The reason for the status, for people. */
   readonly because: string;
+  /** Its violations, grouped by their signatures, the most harmful first. */
+  readonly defects: readonly Defect[];
   /** The results of all checkers, as in `verdict.json`. */
   readonly verdict: RunVerdict;
   /** The test with its seed and every default, as in `config.json`. */
@@ -149,7 +152,12 @@ export async function inspectRun(
   return { ...run, ...describeVerdict(run), page };
 }
 
-const describeVerdict = ({ dir, verdict }: Pick<CheckedRun, "dir" | "verdict">) => ({
+const describeVerdict = ({
+  dir,
+  verdict,
+  ...run
+}: Pick<CheckedRun, "dir" | "verdict" | "config" | "violations" | "table">) => ({
+  defects: listDefects({ ...run, dir }),
   status: verdict.status,
   because: verdict.because,
   page: join(dir, RUN_FILES.report),

@@ -2,7 +2,7 @@
 
 import type { Validity } from "../../checker/verdict.js";
 import { UsageError } from "../core/usage-error.js";
-import type { SuiteViolation } from "../diagnosis/defect-summary.js";
+import type { Defect, SuiteViolation } from "../diagnosis/defects.js";
 import type { EndedSuite, SuiteDisplay } from "../gate/run-suite.js";
 import type { SelectedSuite } from "../gate/select-tests.js";
 import type { TestResult } from "../gate/test-result.js";
@@ -39,7 +39,9 @@ export interface SuiteTestResult extends Scored {
   readonly because: string;
   /** Whether it passed after an earlier attempt had not. */
   readonly flaky: boolean;
-  /** Its distinct defects. One that several clusters have found is listed once. */
+  /** Its defects, the most harmful first. One that several clusters have found is listed once. */
+  readonly defects: readonly Defect[];
+  /** The first violation of each of those. */
   readonly violations: readonly SuiteViolation[];
   /** The stories of its defects, and failures in logs, as lines. */
   readonly details: readonly string[];
@@ -126,13 +128,14 @@ async function readSuite(file: unknown, options: RunSuiteOptions): Promise<Selec
 }
 
 function describeTest({ name, outcome, because, flaky, attempts }: TestResult): SuiteTestResult {
-  const { violations, details, dir, otherDirs, command, outline } = attempts.at(-1)!;
+  const { defects, violations, details, dir, otherDirs, command, outline } = attempts.at(-1)!;
   const dirs = dir === null ? [] : [dir, ...otherDirs];
   return {
     name,
     outcome,
     because,
     flaky,
+    defects,
     violations,
     details: [...details, ...listLogged(attempts)],
     dirs,

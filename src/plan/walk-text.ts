@@ -23,12 +23,9 @@ import {
   type WalkStep,
 } from "../core/walk.js";
 
-const FOR_EACH_NODE = "again for each node";
-
-export const formatWalk = ({ holdMs, steps, isForEachNode, isSlow }: Walk): readonly string[] => [
+export const formatWalk = ({ holdMs, steps, isSlow }: Walk): readonly string[] => [
   `${isSlow ? "slow " : ""}walk with waits of ${holdMs}ms`,
   ...steps.map(formatStep),
-  ...(isForEachNode ? [FOR_EACH_NODE] : []),
 ];
 
 /** A step as its line, such as "n1 cut off, until write at n2 n3". */
@@ -79,8 +76,7 @@ const STEP_FORM = [
 /** Reads what `formatWalk` writes, for a cluster of these nodes. Each problem quotes its line. */
 export function parseWalk(lines: readonly string[], nodes: readonly string[]): ParseResult<Walk> {
   const [heading = "", ...rest] = lines.map((line) => line.trim()).filter((line) => line !== "");
-  const isForEachNode = rest.at(-1) === FOR_EACH_NODE;
-  const parsed = (isForEachNode ? rest.slice(0, -1) : rest).map((line) => parseStep(line, nodes));
+  const parsed = rest.map((line) => parseStep(line, nodes));
   const problems = parsed.filter((one) => typeof one === "string");
 
   const holdMs = Number(HEADING.exec(heading)?.[1]);
@@ -93,7 +89,7 @@ export function parseWalk(lines: readonly string[], nodes: readonly string[]): P
 
   const steps = parsed.filter((one) => typeof one !== "string");
   const isSlow = heading.startsWith("slow");
-  return { ok: true, value: normalizeWalk({ holdMs, steps, isForEachNode, isSlow }) };
+  return { ok: true, value: normalizeWalk({ holdMs, steps, isSlow }) };
 }
 
 /** Returns the step, or what is wrong with its line. */

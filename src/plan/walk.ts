@@ -38,7 +38,6 @@ import {
   withHold,
 } from "./cast.js";
 import { describeDraws } from "./drawn-faults.js";
-import { createNumbering } from "./written-plan.js";
 
 /** A way to take nodes away, or to hinder them. */
 interface Way {
@@ -274,16 +273,6 @@ export function buildWalk(
   return { name: WALK, purpose: "walk", actions, walk: normalizeWalk(walk), stepStarts };
 }
 
-/**
- * Gives a trial the instructions of another walk, such as one with only some of its steps. The trial
- * keeps its purpose, its aims and its time limit. Its faults are not numbered yet.
- */
-export const rebuildWalk = (trial: Trial, input: PlanInput, walk: Walk): Trial => ({
-  ...trial,
-  ...buildWalk(input, walk),
-  purpose: trial.purpose,
-});
-
 /** The same step with other nodes. `rename` must not give two nodes the same name. */
 export const renameNodes = (step: WalkStep, rename: (node: string) => string): WalkStep => ({
   ...step,
@@ -306,49 +295,6 @@ export function findStep({ stepStarts = [] }: Trial, position: number): number |
 export function findStepOfFault(trial: Trial, id: string): number | null {
   const position = trial.actions.findIndex((one) => one.kind === "inject" && one.id === id);
   return position < 0 ? null : findStep(trial, position);
-}
-
-/** Changes each walk among these trials, and leaves the others as they are. */
-export const changeWalks = (
-  trials: readonly Trial[],
-  input: PlanInput,
-  change: (walk: Walk, trial: Trial) => Partial<Walk>,
-): readonly Trial[] =>
-  trials.map((trial, i) => {
-    const { walk } = trial;
-    if (walk === undefined) return trial;
-
-    const changed = rebuildWalk(trial, input, { ...walk, ...change(walk, trial) });
-    return createNumbering(`w${i + 1}f`)(changed);
-  });
-
-/**
- * Turns each walk that is for each node into as many walks, in which the nodes change places. The
- * names of their faults begin with the turn, as in `2/w1f3`. Other trials stay as they are.
- */
-export const listTurns = (trials: readonly Trial[], input: PlanInput): readonly Trial[] =>
-  trials.flatMap((trial, place) => {
-    const { nodes } = input.test;
-    const { walk } = trial;
-    if (!walk?.isForEachNode) return trial;
-
-    return nodes.map((_, turn) => {
-      const rename = (node: string): string => nodes[(nodes.indexOf(node) + turn) % nodes.length]!;
-      const steps = walk.steps.map((step) => renameNodes(step, rename));
-      const renamed = rebuildWalk(trial, input, { ...walk, steps, isForEachNode: false });
-      return createNumbering(`${turn + 1}/w${place + 1}f`)(renamed);
-    });
-  });
-
-/**
- * A step ends after a time, so a slower election or a later answer would look like a fix. So the
- * trials that are to confirm one are followed by a slow copy of each of their walks. A cluster can
- * change its version only once, so such walks get no copy. Returns `trials` itself if none gets one.
- */
-export function addSlowWalks(trials: readonly Trial[], input: PlanInput): readonly Trial[] {
-  const walks = trials.filter(({ walk }) => walk?.steps.some(changesVersion) === false);
-  const slow = changeWalks(walks, input, () => ({ isSlow: true })).map(createNumbering("slow"));
-  return slow.length === 0 ? trials : [...trials, ...slow];
 }
 
 const AWAIT_RECOVERY: Instruction = { kind: "await-recovery" };

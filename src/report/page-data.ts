@@ -1,5 +1,6 @@
 /** Builds the data of a report page from config, faults, history, verdict and messages. */
 
+import { pick } from "es-toolkit";
 import { formatCount } from "../../checker/base/text.js";
 import type { CheckerName } from "../../checker/checker-names.js";
 import { findDetails } from "../../checker/checks.js";
@@ -21,6 +22,7 @@ import type { RunConfig } from "../core/test-spec.js";
 import { chooseCommand } from "../core/test-spec.js";
 import { ADVICE } from "../diagnosis/advice.js";
 import { groupCuts } from "../diagnosis/cuts.js";
+import { listDefects } from "../diagnosis/defects.js";
 import { describeNemesis, describeStore, describeWorkload } from "../diagnosis/describe.js";
 import { listUndecided } from "../diagnosis/diagnosis-text.js";
 import { describeRecordedFault } from "../diagnosis/fault-text.js";
@@ -83,6 +85,12 @@ export const buildPageContent = (input: ReportInput): PageContent => {
       status: verdict.status,
       summary: summarize(input, diagnosis),
       violations,
+      defects:
+        config === null
+          ? []
+          : listDefects({ ...diagnosis, config, dir: null }).map((defect) =>
+              pick(defect, ["name", "title", "count", "trials", "command"]),
+            ),
       undecided: violations.length === 0 ? [] : listUndecided(verdict),
       messages: violations.map((each) => describeMessages(each, input.messages ?? [], format)),
       traces: violations.map(({ violation }) =>

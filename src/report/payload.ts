@@ -10,6 +10,7 @@ import type { Sentence } from "../../checker/sentence.js";
 import type { Validity } from "../../checker/verdict.js";
 import type { DatabaseInfo } from "../core/test-spec.js";
 import type { Cut } from "../diagnosis/cuts.js";
+import type { Defect } from "../diagnosis/defects.js";
 import type { Trace } from "../diagnosis/trace.js";
 import type { IllustratedViolation } from "../diagnosis/violations.js";
 import type { Lanes } from "./lanes.js";
@@ -21,6 +22,8 @@ export interface Payload {
   /** Shown instead of a violation if the run is valid or inconclusive. */
   readonly summary: Summary;
   readonly violations: readonly IllustratedViolation[];
+  /** The violations by their signatures. The page tells their stories itself. */
+  readonly defects: readonly Pick<Defect, "name" | "title" | "count" | "trials" | "command">[];
   /** The required checks that could not decide. They are listed only if there is a violation. */
   readonly undecided: readonly string[];
   /** For each violation, the messages of its operations, if they were recorded. */

@@ -15,6 +15,7 @@ import {
   type Phrase,
   type Sentence,
 } from "../../checker/sentence.js";
+import { describeCount, labelDefect } from "../diagnosis/defects.js";
 import {
   capitalize,
   formatDuration,
@@ -24,7 +25,7 @@ import {
   formatPredicate,
   formatTime,
 } from "../diagnosis/format.js";
-import type { Picture } from "../diagnosis/violations.js";
+import type { Picture, Violation } from "../diagnosis/violations.js";
 import { type Content, EMPTY_HTML, type Html, html } from "./chart/html.js";
 import { renderVerdictIcon } from "./chart/verdict-icon.js";
 import type { Check, FaultOnPage, Payload, Summary } from "./payload.js";
@@ -35,21 +36,34 @@ import { renderStoryLanes, renderStorySteps } from "./story-section.js";
 import { renderTrace } from "./trace-section.js";
 
 /** The headline after the verdict. */
-export const describeHeadline = ({ violations, summary }: Payload): string =>
-  violations.length > 1
-    ? `${violations.length} defects`
-    : (violations[0]?.violation.title ?? summary.title);
+export function describeHeadline({ violations, summary }: Payload): string {
+  const count = new Set(violations.map(({ violation }) => violation.signature)).size;
+  return count > 1 ? `${count} defects` : (violations[0]?.violation.title ?? summary.title);
+}
+
+/** The name and the count of the defect of a violation, and the line that reruns it. It is said once. */
+function renderDefect({ violations, defects }: Payload, place: number): Html {
+  const { signature } = violations[place]!.violation;
+  const defect = defects.find(({ name }) => name === signature);
+  const isFirst = violations.findIndex((one) => one.violation.signature === signature) === place;
+  if (defect === undefined || !isFirst) return EMPTY_HTML;
+  return html`<p class="note defect">${describeCount(defect)}: <code>${defect.command}</code></p>`;
+}
 
 export const renderVerdict = (payload: Payload, chosen: number): Html => {
   const { status, violations, undecided, summary, logged } = payload;
   const renderCause = ({ what, why }: Pick<Summary, "what" | "why">): Html =>
     html`<p class="cause">${renderSentence(what)} <span class="why">${renderSentence(why)}</span></p>`;
+  // The violations of one defect have its letter.
+  const signatures = [...new Set(violations.map(({ violation }) => violation.signature))];
+  const label = ({ signature }: Violation): string =>
+    signatures.length > 1 ? `${labelDefect(signatures.indexOf(signature))}. ` : "";
   const findings = violations.map(
     (
       { violation },
       i,
-    ) => html`<li>${violations.length === 1 ? EMPTY_HTML : html`<h2><button type="button" class="link" data-violation="${i}" aria-current="${String(i === chosen)}">${i + 1}. ${capitalize(violation.title)}</button></h2>`}
-${renderCause(violation)}<p class="meaning">${violation.meaning} ${violation.circumstances} <b>${violation.holds}</b></p></li>`,
+    ) => html`<li>${violations.length === 1 ? EMPTY_HTML : html`<h2><button type="button" class="link" data-violation="${i}" aria-current="${String(i === chosen)}">${label(violation)}${capitalize(violation.title)}</button></h2>`}
+${renderCause(violation)}<p class="meaning">${violation.meaning} ${violation.circumstances} <b>${violation.holds}</b></p>${renderDefect(payload, i)}</li>`,
   );
   return html`<h1>${renderVerdictIcon(status)}<span><span class="${status}">${capitalize(status)}:</span> ${describeHeadline(payload)}</span></h1>
 ${violations.length === 0 ? renderCause(summary) : html`<ol class="findings">${findings}</ol>`}
@@ -183,7 +197,7 @@ interface Step {
 const renderSteps = (payload: Payload, chosen: number): Html => {
   const drawn = payload.violations[chosen];
   if (drawn === undefined) return EMPTY_HTML;
-  if (drawn.story) return renderStorySteps(drawn.story.steps, payload.traces[chosen]?.newLines);
+  if (drawn.story) return renderStorySteps(drawn.story.steps);
 
   const steps = listSteps(drawn.picture);
   if (steps.length === 0) return EMPTY_HTML;

@@ -3,16 +3,13 @@
 import { formatCount } from "../../checker/base/text.js";
 import { formatTime } from "../diagnosis/format.js";
 import type { StoryEvent, StoryStep } from "../diagnosis/story.js";
-import type { NewLine, Trace } from "../diagnosis/trace.js";
+import type { Trace } from "../diagnosis/trace.js";
 import { type Content, type Html, html } from "./chart/html.js";
 import type { Payload } from "./payload.js";
 import { renderSentence } from "./sentence.js";
 import { highlightNames } from "./trace-section.js";
 
-export function renderStorySteps(
-  steps: readonly StoryStep[],
-  newLines: readonly NewLine[] = [],
-): Html {
+export function renderStorySteps(steps: readonly StoryStep[]): Html {
   const items = steps.map(({ faults, summary, events }) => {
     const lines = events
       .filter(({ kind }) => kind === "proof" || kind === "note")
@@ -22,11 +19,7 @@ export function renderStorySteps(
       );
     return html`<li>${renderSentence(faults)} ${summary}${lines}</li>`;
   });
-  const logged = newLines.map(
-    ({ source, text, count }) =>
-      html`<pre><b>${source}</b> ${text}${count === 1 ? null : ` (${formatCount(count, "time")})`}</pre>`,
-  );
-  return html`<h2>How it happened</h2><ol class="story-steps">${items}</ol>${logged.length === 0 ? null : html`<h2>New in the logs</h2>${logged}`}`;
+  return html`<h2>How it happened</h2><ol class="story-steps">${items}</ol>`;
 }
 
 interface Row {

@@ -15,15 +15,23 @@ import { implyTest } from "../config/suite.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import { HIDDEN, hideSecrets, isSecretName, replaceTexts } from "../core/secrets.js";
 import { nameNodes, type TestSpec } from "../core/test-spec.js";
+import type { Trial } from "../core/trial.js";
 import { describeSubject } from "../diagnosis/describe.js";
 import { writeFileAtomically, writeJson } from "../directory/create-run.js";
-import { RUN_FILES } from "../directory/files.js";
-import type { Failures } from "../directory/run-directory.js";
 import { hasSettings } from "../plan/drawn-faults.js";
 import { formatWalk } from "../plan/walk-text.js";
+import type { Frequency } from "./fisher.js";
 
 /** The share of CI runs that would miss the defect if it came back at the measured frequency. */
 const MISS_SHARE = 0.05;
+
+/** The trials that have shown a defect, and how often. */
+export interface FailingTrials extends Frequency {
+  readonly signature: string;
+  readonly trials: readonly Trial[];
+  /** What the trials must go through to show it: situations, and effects of faults. */
+  readonly needs: readonly string[];
+}
 
 /**
  * Saves the test in `dir`, and returns the path of its file. Returns null if YAML cannot name the
@@ -31,7 +39,7 @@ const MISS_SHARE = 0.05;
  */
 export async function saveRegressionTest(
   resolved: ResolvedTest,
-  { trials, symptoms, needs, hits, reruns }: Failures,
+  { signature, trials, needs, hits, reruns }: FailingTrials,
   dir: string,
 ): Promise<string | null> {
   const { test } = resolved;
@@ -47,20 +55,19 @@ export async function saveRegressionTest(
     return null;
   }
 
-  // The lines of a walk give its instructions, unless the test has settings for its kills or cuts.
-  const isPlain = !["kill", "partition"].some((kind) => hasSettings(resolved, kind));
+  // The lines of a walk give its instructions, unless the test has settings for its kills or cuts,
+  // or the walk is to send the same requests again.
   const last = trials.at(-1)!;
-  const name = `${last.name}: ${Object.keys(symptoms).join(", ")}`;
+  const isPlain =
+    !["kill", "partition"].some((kind) => hasSettings(resolved, kind)) &&
+    !last.actions.some((instruction) => "same" in instruction);
+  const name = `${last.name}: ${signature}`;
   const walk =
     trials.length === 1 && isPlain && last.walk ? formatWalk(last.walk).join("\n") : undefined;
   const trialsFile = `${name.replaceAll(/\W+/g, "-")}.json`;
   const aims = SITUATION_IDS.filter((id) => needs.includes(id));
   if (!walk) {
-    // With aims, a walk no longer only asks whether the other nodes go on.
-    const purpose = last.purpose === "survival" ? "takeovers" : last.purpose;
-    writeJson(join(dir, trialsFile), {
-      trials: [...trials.slice(0, -1), { ...last, purpose, aims }],
-    });
+    writeJson(join(dir, trialsFile), { trials: [...trials.slice(0, -1), { ...last, aims }] });
   }
 
   const entry = {
@@ -78,11 +85,12 @@ export async function saveRegressionTest(
   const implied =
     suite && !suite.tests && implyTest(normalizeOptions(suite.run ?? {}, () => undefined));
   const document = new Document({ tests: implied ? [implied, entry] : [entry] });
+  const steps = last.walk ? formatWalk(last.walk).map((line) => `   ${line}`) : [];
   document.commentBefore = walk
     ? null
-    : ` Copy ${trialsFile} from this folder to that of the suite.`;
+    : [` Copy ${trialsFile} from this folder to that of the suite.`, ...steps].join("\n");
 
-  const file = join(dir, RUN_FILES.regression);
+  const file = join(dir, "regression.yaml");
   writeFileAtomically(file, document.toString({ lineWidth: 0 }));
   return file;
 }

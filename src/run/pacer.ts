@@ -20,6 +20,7 @@ import type {
   GeneratorStep,
   Invocation,
   RequestKind,
+  SentRequest,
 } from "../workload/generator.js";
 import { DONE_STEP, PENDING_STEP, pendingUntil } from "../workload/step.js";
 import type { ClientThreads } from "./interpreter.js";
@@ -63,6 +64,7 @@ interface SentOperation {
 /** A single request that a trial has asked for. */
 interface Order {
   readonly wants: RequestKind;
+  readonly same?: SentRequest;
   /** The clients that may send it. */
   readonly clients: readonly number[];
   readonly resolve: (completion: OpEvent | null) => void;
@@ -210,14 +212,18 @@ export class Pacer implements Generator {
    * Has one of these clients send a single request now. Resolves with its completion, or with null
    * if they all wait for replies or the workload has no operation for them.
    */
-  request(wants: RequestKind, clients: readonly number[]): Promise<OpEvent | null> {
+  request(
+    wants: RequestKind,
+    clients: readonly number[],
+    same?: SentRequest,
+  ): Promise<OpEvent | null> {
     return new Promise((resolve) => {
-      this.#orders.push({ wants, clients, resolve });
+      this.#orders.push({ wants, same, clients, resolve });
       this.wake();
     });
   }
 
-  #drawOrdered({ wants, clients }: Order, context: GeneratorContext): Invocation | null {
+  #drawOrdered({ wants, same, clients }: Order, context: GeneratorContext): Invocation | null {
     const { maySkip, kindOf } = this.#options;
     const free = clients.flatMap(
       (client) => this.#listProcesses(client).find((id) => !this.#open.has(id)) ?? [],
@@ -225,7 +231,7 @@ export class Pacer implements Generator {
     if (free.length === 0) return null;
 
     // The first free client is the likeliest to have a connection already.
-    const own = this.substitute?.next({ ...context, free: free.slice(0, 1), wants });
+    const own = this.substitute?.next({ ...context, free: free.slice(0, 1), wants, same });
     if (own?.kind === "op") {
       this.substitute = own.next;
       this.#substituted.add(own.op.process);

@@ -33,13 +33,14 @@ import {
   type TrialResult,
   UNCOUNTED_MESSAGES,
 } from "../core/trial.js";
-import type { RequestKind } from "../workload/generator.js";
+import type { RequestKind, SentRequest } from "../workload/generator.js";
 import { awaitChangedNodes, awaitEarlierRepairs, needsQuiet } from "./changed-nodes.js";
 import { findFixedLeader, findLeader, noteLeader } from "./find-leader.js";
 import { interpret } from "./interpreter.js";
 import { probeKeys, probeLastKeys, recordBlockedKeys } from "./probe-keys.js";
 import { awaitRecovery } from "./recovery.js";
 import type { Run } from "./run-context.js";
+import { drawsRequests, SentRequests } from "./sent-requests.js";
 import { ANY_WRITE, awaitServed, listLostWriting, type ServiceWait } from "./serving.js";
 import { TrialFaults } from "./trial-faults.js";
 import {
@@ -54,6 +55,8 @@ import { watchStarvation } from "./watches.js";
 export interface TrialOutcome extends Pick<TrialResult, "effective" | "outages"> {
   /** The instructions that began. */
   readonly actions: readonly Instruction[];
+  /** As in `Trial`. */
+  readonly sent?: Trial["sent"];
   /** What the trial left out, because the database did not acknowledge writes in time. */
   readonly untested: readonly Remark[];
   /** Whether the time of the trial was over before its end. */
@@ -97,7 +100,9 @@ export async function runTrial(run: Run, trial: Trial): Promise<TrialOutcome> {
   run.observer.phase("run", name);
 
   try {
-    return await new ActionInterpreter(run, trial, names).run();
+    const interpreter = new ActionInterpreter(run, trial, names);
+    const outcome = await interpreter.run();
+    return { ...outcome, sent: interpreter.requests.describe() };
   } finally {
     for (const endWatch of watches) await endWatch?.();
   }
@@ -153,6 +158,7 @@ interface ClientWait {
 }
 
 class ActionInterpreter {
+  readonly requests = new SentRequests();
   readonly #whole: Run;
   /** The run, with a signal that is also aborted if the trial ends early. */
   readonly #run: Run;
@@ -436,10 +442,13 @@ class ActionInterpreter {
     await this.#within(limitMs, this.#faults.revert(id));
   }
 
-  async #send({ request, to, count, limitMs }: InstructionOf<"send">): Promise<void> {
-    const answers = Array.from({ length: count }, (_, i) =>
-      this.#request(request, to[i % to.length]!),
-    );
+  async #send(instruction: InstructionOf<"send">): Promise<void> {
+    const { request, to, count, same, limitMs } = instruction;
+    const note = this.#noteRequests(instruction);
+    const answers = Array.from({ length: count }, async (_, i) => {
+      const answer = await this.#request(request, to[i % to.length]!, same?.[i]);
+      note(i, answer);
+    });
     this.#answers.push(...answers);
     if (limitMs !== undefined) await this.#within(limitMs, Promise.all(answers));
   }
@@ -452,7 +461,10 @@ class ActionInterpreter {
    * Resolves with whether a request was served. Each node gets one at a time, so a node that cannot
    * answer holds up no other.
    */
-  async #repeat({ request, to, limitMs }: InstructionOf<"repeat">): Promise<boolean> {
+  async #repeat(instruction: InstructionOf<"repeat">): Promise<boolean> {
+    const { request, to, limitMs } = instruction;
+    const note = this.#noteRequests(instruction);
+    let same = instruction.same?.[0];
     const { time, tracker, signal } = this.#run;
     const served = new AbortController();
     const ended = AbortSignal.any([served.signal, signal]);
@@ -460,8 +472,11 @@ class ActionInterpreter {
 
     const ask = async (node: string): Promise<void> => {
       asked.add(node);
-      const answer = await this.#request(request, node);
+      const answer = await this.#request(request, node, same);
       asked.delete(node);
+      if (!served.signal.aborted) note(0, answer);
+      // An earlier try may have taken effect, and the same compare-and-set would never be served.
+      if (isRefusal(answer?.error ?? "")) same = undefined;
       if (isServed(answer, tracker)) served.abort();
     };
 
@@ -529,11 +544,24 @@ class ActionInterpreter {
   }
 
   /** If the node has no clients of its own, any client sends the request wherever it usually does. */
-  #request(kind: RequestKind, node: string): Promise<OpEvent | null> {
+  #request(kind: RequestKind, node: string, same?: SentRequest): Promise<OpEvent | null> {
     const { pacer, threads } = this.#run;
     const all = [...Array(threads.count).keys()];
     const own = all.filter((client) => this.#isAt(client, node));
-    return pacer.request(kind, own.length > 0 ? own : all);
+    return pacer.request(kind, own.length > 0 ? own : all, same);
+  }
+
+  /** Returns a function that records the requests of the current instruction, if a rerun needs them. */
+  #noteRequests(instruction: Instruction): (place: number, answer: OpEvent | null) => void {
+    const position = this.#position;
+    const isRecorded =
+      this.#trial.walk !== undefined &&
+      this.#run.workload.walk !== undefined &&
+      instruction === this.#trial.actions[position] &&
+      drawsRequests(instruction);
+    return (place, answer) => {
+      if (isRecorded && answer !== null) this.requests.note(position, place, answer);
+    };
   }
 
   async #pass({ count, silenceMs, limitMs }: InstructionOf<"pass">): Promise<void> {

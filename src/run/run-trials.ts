@@ -9,6 +9,7 @@
 
 import { setMaxListeners } from "node:events";
 import { isDeepStrictEqual } from "node:util";
+import { union } from "es-toolkit";
 import { formatDuration, formatList } from "../../checker/base/text.js";
 import { blameMachine } from "../../checker/run/machine.js";
 import { findFailoverMs, hasFailedOver, type Outage } from "../../checker/run/outages.js";
@@ -142,7 +143,7 @@ async function runEachTrial(run: Run): Promise<void> {
       const later = stuck ? insertInstruction(trial, 0, wait(LONG_MS)) : trial;
       outcome = await runTrial(run, createNumbering(`t${done.length + 1}f`)(later));
     }
-    done.push({ ...trial, limitMs: undefined, actions: outcome.actions });
+    done.push({ ...trial, limitMs: undefined, actions: outcome.actions, sent: outcome.sent });
     run.onTrials?.(done);
     untested.push(...outcome.untested);
     await noteFailover(run, trial, outcome);
@@ -181,25 +182,17 @@ async function runPickedTrials(run: Run, pickTrial: PickTrial): Promise<void> {
   const done: Trial[] = [];
   const untested: Remark[] = [];
 
-  let picked = tracker.hasFailed ? null : await pickTrial(null);
-  while (picked !== null) {
-    if (picked.failover && !isDeepStrictEqual(picked.failover, run.baseline.failover)) {
-      run.baseline = { ...run.baseline, failover: picked.failover };
-      history.record("measured", picked.failover);
-    }
-
-    run.searchEndsMs = run.time.nowMs() + (picked.leftMs ?? 0);
-    const trial = number(picked.trial);
+  const runAndReport = async (trial: Trial): Promise<TrialReport> => {
     run.onTrials?.([...done, trial]);
     const outcome = await runTrial(run, trial);
-    done.push({ ...trial, limitMs: undefined, actions: outcome.actions });
+    done.push({ ...trial, limitMs: undefined, actions: outcome.actions, sent: outcome.sent });
     run.onTrials?.(done);
     // What has kept a trial from its aim is in its report, and another one may still get there.
     if (trial.aims === undefined) untested.push(...outcome.untested);
 
     const failover = await noteFailover(run, trial, outcome);
     const isRead = outcome.hasRecovered && (await readBack(run, trial));
-    picked = await pickTrial({
+    return {
       situations: run.plan.kind === "written" ? listSettled(run) : undefined,
       hasStalled: outcome.hasStalled || undefined,
       effects: listEffects(outcome.effective),
@@ -214,10 +207,36 @@ async function runPickedTrials(run: Run, pickTrial: PickTrial): Promise<void> {
         run.changes.hasRiskedData ||
         failover?.state === "blocked" ||
         run.hasViolation?.() === true,
-    });
+    };
+  };
+
+  let picked = tracker.hasFailed ? null : await pickTrial(null);
+  while (picked !== null) {
+    if (picked.failover && !isDeepStrictEqual(picked.failover, run.baseline.failover)) {
+      run.baseline = { ...run.baseline, failover: picked.failover };
+      history.record("measured", picked.failover);
+    }
+    run.searchEndsMs = run.time.nowMs() + (picked.leftMs ?? 0);
+
+    // A violation does not end a series of trials, because a later one may show another defect.
+    const reports: TrialReport[] = [];
+    for (const trial of [...(picked.earlier ?? []), picked.trial]) {
+      if (reports.at(-1)?.isWhole !== false) reports.push(await runAndReport(number(trial)));
+    }
+    picked = await pickTrial(joinReports(reports));
   }
   history.record("left-out", { untested, faults: [] });
 }
+
+/** The report of the last trial of a series, with what the earlier ones have gone through. */
+const joinReports = (reports: readonly TrialReport[]): TrialReport =>
+  reports.reduce((earlier, later) => ({
+    ...later,
+    effects: union(earlier.effects, later.effects),
+    situations: union(earlier.situations ?? [], later.situations ?? []),
+    hasStalled: earlier.hasStalled ?? later.hasStalled,
+    isLast: earlier.isLast || later.isLast,
+  }));
 
 /** The situations that the latest trial went through, and those that the definition rules out. */
 function listSettled(run: Run): readonly string[] {

@@ -87,6 +87,8 @@ export interface SearchProgress {
   readonly clusters: number;
   /** How many of those only wait for the database. */
   readonly parked: number;
+  /** The number of defects that are known. */
+  readonly defects: number;
   /** For how much longer the clusters draw trials. */
   readonly leftMs: number;
   /** What a pass still lacks. */
@@ -101,6 +103,11 @@ export const countProgress = (
   trials: listTrialRecords(state.records).length,
   clusters: state.others.length,
   parked: state.others.filter(({ isParked }) => isParked).length,
+  defects: new Set(
+    listClusterRecords(state.records)
+      .flatMap(({ summary }) => summary?.findings ?? [])
+      .map(({ violation }) => violation.signature),
+  ).size,
   leftMs: findTimeLeft(state, forMs),
 });
 

@@ -37,9 +37,11 @@ const SKIPPED_FOLDER = /^(\..*|node_modules|runs|target|__pycache__)$/;
 /** Outside of a repository the working directory may be anything, such as a home directory. */
 const FOLDERS_MAX = 500;
 
+/** @param results folders with results of kvtest. The files of nodes in them are no source. */
 export function readProgramState(
   databases: readonly Pick<ConfiguredDatabase, "listFiles">[],
   suite: string,
+  results: readonly string[] = [],
 ): ProgramState {
   const commit = git(".", "rev-parse", "HEAD");
   const list = (...args: readonly string[]): readonly string[] =>
@@ -56,7 +58,10 @@ export function readProgramState(
 
   const isSource = (file: string): boolean => {
     const folders = file.split("/").slice(0, -1);
-    return SOURCE.test(file) && !folders.some((name) => SKIPPED_FOLDER.test(name));
+    const isResult = results.some(
+      (dir) => resolve(file).startsWith(join(resolve(dir), "/")) && resolve(dir) !== process.cwd(),
+    );
+    return SOURCE.test(file) && !isResult && !folders.some((name) => SKIPPED_FOLDER.test(name));
   };
   const sources = [
     ...(isFile(suite) ? [relative(".", suite)] : []),

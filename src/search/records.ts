@@ -7,8 +7,9 @@ import type { ByKind, LatencyValue } from "../../checker/run/performance-details
 import type { Outcomes } from "../../checker/run/tested.js";
 import type { Validity } from "../../checker/verdict.js";
 import type { TrialReport } from "../core/trial.js";
-import type { DefectSummary } from "../diagnosis/defect-summary.js";
+import type { Failure } from "../diagnosis/defects.js";
 import type { Outline } from "../diagnosis/outline.js";
+import type { LogForms } from "../directory/log-contrast.js";
 import type { TrialRequest } from "../plan/shares.js";
 
 export const RESULTS_FILE = "results.jsonl";
@@ -29,6 +30,12 @@ export interface TrialRecord extends JobLabel, Omit<TrialReport, "isLast"> {
   readonly group?: number;
   /** How long it took, with its read-back. */
   readonly tookMs: number;
+  /** As in `TrialReport`. */
+  readonly isLast?: boolean;
+  /** Whether it only waited for the database when it ended. */
+  readonly wasParked?: boolean;
+  /** The number of clusters that shared the machine then. */
+  readonly clusters?: number;
 }
 
 export interface ClusterRecord {
@@ -49,6 +56,10 @@ export interface ClusterRecord {
   readonly neighbours: number;
   /** For how long the search had run when it ended. */
   readonly endedMs?: number;
+  /** How long it took, from its start to its verdict. */
+  readonly tookMs?: number;
+  /** The job for which it started. */
+  readonly first?: JobLabel;
   /** The job of a cluster that ran a whole test, with that test's own trials. */
   readonly whole?: JobLabel;
   /** Absent if the cluster failed. */
@@ -65,7 +76,11 @@ export interface RunSummary {
   /** The verdict without the limits, which a busy machine can miss. */
   readonly proven: Validity;
   readonly outline: Outline;
-  readonly findings: readonly DefectSummary[];
+  readonly findings: readonly Failure[];
+  /** The number of its trials. */
+  readonly trials: number;
+  /** What its nodes have logged. It is set when its folder is removed. */
+  readonly logForms?: LogForms;
   readonly outcomes?: Outcomes;
   /** The failure that a node has logged, if one has. */
   readonly logged: string | null;

@@ -9,12 +9,20 @@ import { completeObserver, type RunObserver } from "../core/observer.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import type { PickedTrial, PickTrial, TrialReport } from "../core/trial.js";
 import { UsageError } from "../core/usage-error.js";
+import { listLogForms } from "../directory/log-contrast.js";
 import type { RunControls } from "../harness/run-controls.js";
 import { describeRunError } from "../harness/worker.js";
 import type { FinishedRun } from "../run/result.js";
 import type { ClusterState, Job, Scheduler, SearchState } from "./policy.js";
 import { type PoolOptions, runPool, type Slot } from "./pool.js";
-import { keepSettled, listClusterRecords, type RunSummary, type SearchRecord } from "./records.js";
+import {
+  keepSettled,
+  listClusterRecords,
+  type RunSummary,
+  type SearchRecord,
+  type TrialRecord,
+} from "./records.js";
+import { measureStory } from "./stories.js";
 import { summarizeRun } from "./summary.js";
 
 export interface SearchOptions extends Pick<PoolOptions<Job>, "jobs" | "out" | "signal"> {
@@ -32,7 +40,8 @@ export interface SearchOptions extends Pick<PoolOptions<Job>, "jobs" | "out" | "
     job: Job,
   ) => Promise<FinishedRun>;
   readonly observer: Partial<RunObserver>;
-  readonly onRecord: (record: SearchRecord) => void;
+  /** Gets each new record, and the state that has it. */
+  readonly onRecord: (record: SearchRecord, state: SearchState) => void;
   /** Called every second. */
   readonly onTick?: (state: SearchState) => void;
 }
@@ -262,12 +271,20 @@ class Search {
   #endTrial(cluster: Cluster, ended: TrialReport): void {
     if (cluster.isDropped) return;
 
-    const { isLast: _isLast, ...report } = ended;
     const nowMs = performance.now();
-    const tookMs = Math.round(nowMs - cluster.jobBeganMs!);
-    cluster.jobBeganMs = nowMs;
     const { label, group } = cluster.job!;
-    this.#record({ kind: "trial", cluster: cluster.number, group, ...label, ...report, tookMs });
+    const record: TrialRecord = {
+      kind: "trial",
+      cluster: cluster.number,
+      group,
+      ...label,
+      ...ended,
+      tookMs: Math.round(nowMs - cluster.jobBeganMs!),
+      wasParked: cluster.isParked,
+      clusters: Math.max(1, [...this.#clusters].filter(({ hasNoPlace }) => !hasNoPlace).length),
+    };
+    cluster.jobBeganMs = nowMs;
+    this.#record(record);
   }
 
   #endCluster(
@@ -297,6 +314,8 @@ class Search {
       group: first.group,
       neighbours,
       status,
+      tookMs: Math.round(performance.now() - cluster.startedMs),
+      first: first.label,
       whole: hasOwnTrials(cluster) ? first.label : undefined,
       endedMs: Math.round(performance.now() - this.#beganMs),
       wasInterrupted: isInterrupted && status === "unknown",
@@ -322,22 +341,24 @@ class Search {
   #summarize(cluster: Cluster, run: FinishedRun): RunSummary {
     const { summarize = summarizeRun } = this.#options;
     const summary = summarize(run);
-    const alike = listClusterRecords(this.records).filter(
-      ({ group, summary: other }) =>
-        group === cluster.first.group &&
-        other?.outline.title === summary.outline.title &&
-        other.findings[0]?.name === summary.findings[0]?.name &&
-        other.dir !== null,
-    );
-    if (alike.length < FOLDERS_MAX || this.#reporter === cluster || summary.logged) return summary;
+    const alike = listClusterRecords(this.records)
+      .filter(({ group }) => group === cluster.first.group)
+      .flatMap(({ summary: other }) => (other?.dir && hasEndedAlike(other, summary) ? other : []));
+    const isKept =
+      alike.length < FOLDERS_MAX ||
+      hasShorterStory(summary, alike) ||
+      this.#reporter === cluster ||
+      summary.logged !== null;
+    if (isKept) return summary;
 
+    const logForms = listLogForms(run.dir);
     rmSync(run.dir, { recursive: true, force: true });
-    return { ...summary, dir: null };
+    return { ...summary, dir: null, logForms };
   }
 
   #record(record: SearchRecord): void {
     this.records.push(record);
-    this.#options.onRecord(record);
+    this.#options.onRecord(record, this.#describe(null));
     if (record.kind === "trial" || record.status !== "unknown" || record.neighbours === 0) return;
 
     const { isMistake, wasInterrupted, whole, because } = record;
@@ -372,3 +393,15 @@ const describeCluster = (cluster: Cluster, nowMs: number): ClusterState => ({
   isParked: cluster.isParked,
   hasNoPlace: cluster.hasNoPlace,
 });
+
+const listSignatures = ({ findings }: RunSummary): string =>
+  findings.map(({ violation }) => violation.signature).join();
+
+const hasEndedAlike = (a: RunSummary, b: RunSummary): boolean =>
+  a.outline.title === b.outline.title && listSignatures(a) === listSignatures(b);
+
+/** Whether one of the stories of a run is shorter than that of each run which has ended alike. */
+const hasShorterStory = ({ findings }: RunSummary, alike: readonly RunSummary[]): boolean =>
+  findings.some(({ text }, i) =>
+    alike.every((other) => measureStory(text) < measureStory(other.findings[i]!.text)),
+  );

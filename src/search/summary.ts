@@ -1,6 +1,6 @@
 /** What a search keeps of each run, and how it tells several runs as one. */
 
-import { sortBy, uniqBy } from "es-toolkit";
+import { sumBy, uniqBy } from "es-toolkit";
 import { formatCount, formatNumber } from "../../checker/base/text.js";
 import { findDetails } from "../../checker/checks.js";
 import { sumReached } from "../../checker/run/situations.js";
@@ -9,22 +9,22 @@ import type { Validity } from "../../checker/verdict.js";
 import { judgeWithoutLimits } from "../check/limits.js";
 import { chooseCommand } from "../core/test-spec.js";
 import {
-  type DescribedDefects,
+  addConfirmationTime,
+  type Baseline,
+  countTrials,
+  type Defect,
   describeDefects,
-  formatDefect,
-  summarizeDefect,
-} from "../diagnosis/defect-summary.js";
-import {
-  describeLogged,
-  hasWrongAnswer,
-  joinTitles,
-  type Outline,
-  outlineVerdict,
-} from "../diagnosis/outline.js";
+  formatDefectCommand,
+  listDistinct,
+  type SuiteViolation,
+  summarizeFailure,
+} from "../diagnosis/defects.js";
+import { describeLogged, joinTitles, type Outline, outlineVerdict } from "../diagnosis/outline.js";
 import { joinWorkloads } from "../diagnosis/scorecard.js";
-import { contrastClusters } from "../directory/log-contrast.js";
+import { sortByHarm } from "../diagnosis/signature.js";
 import type { FinishedRun } from "../run/result.js";
 import type { ClusterRecord, RunSummary } from "./records.js";
+import { type JudgedCluster, tellDefect } from "./stories.js";
 
 export function summarizeRun(run: FinishedRun): RunSummary {
   const { dir, config, verdict, violations } = run;
@@ -35,7 +35,8 @@ export function summarizeRun(run: FinishedRun): RunSummary {
     workload: config.workload.name,
     proven,
     outline: outlineVerdict(run),
-    findings: violations.map(summarizeDefect),
+    findings: violations.map(summarizeFailure),
+    trials: run.table?.rows.length ?? 0,
     outcomes: findDetails(verdict.verdicts, "tested")?.outcomes,
     logged: describeLogged(verdict),
     hasStalled: findDetails(verdict.verdicts, "completed")?.recovered === false,
@@ -49,8 +50,14 @@ const listSummaries = (clusters: readonly Joined[]): readonly RunSummary[] =>
   clusters.flatMap(({ summary }) => summary ?? []);
 
 /** Several clusters, described as one run. */
-export interface JoinedClusters extends DescribedDefects {
-  /** The run directory with the worst verdict; null if none was kept. */
+export interface JoinedClusters {
+  /** The defects of all clusters, the most harmful first. */
+  readonly defects: readonly Defect[];
+  /** The first violation of each of those. */
+  readonly violations: readonly SuiteViolation[];
+  /** Those defects in full, as lines. */
+  readonly details: readonly string[];
+  /** The run directory that has found the first defect, or else one with the verdict; null if none was kept. */
   readonly dir: string | null;
   /** The run directories that the other clusters have kept. */
   readonly otherDirs: readonly string[];
@@ -63,31 +70,47 @@ export interface JoinedClusters extends DescribedDefects {
   readonly outline: Outline;
 }
 
+/** What the reruns of a search add to its clusters. */
+export interface RerunResults {
+  /** The clusters that have made reruns. They give stories and further defects, but add to no count. */
+  readonly clusters: readonly Joined[];
+  /** By the signature of their defect. */
+  readonly baselines: ReadonlyMap<string, SavedBaseline>;
+}
+
+/** Where the reruns of a defect are saved, and what they have measured. */
+export interface SavedBaseline {
+  /** The directory of the run that has found the defect. */
+  readonly dir: string;
+  readonly baseline: Baseline | null;
+}
+
+const NO_RERUNS: RerunResults = { clusters: [], baselines: new Map() };
+
 /**
  * Describes the clusters of a test as one run. `deciding` are those on which the verdict rests, and one
- * of them must have a summary. A defect that several have found is described once, with the
- * lines that only the logs of failed clusters have. Drawn tests promise
- * different things, so those that have passed add only to the counts.
+ * of them must have a summary. Drawn
+ * tests promise different things, so those that have passed add only to the counts.
  */
-export function joinClusters(all: readonly Joined[], deciding: readonly Joined[]): JoinedClusters {
+export function joinClusters(
+  all: readonly Joined[],
+  deciding: readonly Joined[],
+  reruns = NO_RERUNS,
+): JoinedClusters {
   const detailed = deciding.filter(({ whole, status }) => !whole || status !== "valid");
   const described = detailed.length > 0 ? detailed : deciding.slice(0, 1);
   const counted = all.filter((one) => one.status !== "unknown" || deciding.includes(one));
   const scored = listSummaries(counted.filter((one) => !one.whole || described.includes(one)));
 
-  // A wrong answer comes before a crash or a hang, and then the shortest story, if its folder was kept.
-  const sorted = sortBy(listSummaries(described), [
-    ({ dir }) => Number(dir === null),
-    ({ outline }) => Number(!hasWrongAnswer(outline)),
-    ({ findings }) => findings[0] && formatDefect(findings[0]).length,
-  ]);
-  const { dir, command, proven, outline } = sorted[0]!;
-  const findings = uniqBy(
-    sorted.flatMap((run) => run.findings.map((one) => ({ ...one, run }))),
-    ({ name }) => name,
-  ).map((one) => ({ ...one, text: contrastClusters(one.text, one.run, listSummaries(all)) }));
-  const expected = [...new Set(sorted.flatMap((run) => run.outline.expected))];
-  const title = joinTitles(findings) || expected.join(", ");
+  const found = findDefects(all, listSummaries(described), reruns);
+  const defects = found.map(({ defect }) => defect);
+  const runs = listSummaries(described);
+  const first = found.find(({ run }) => runs.includes(run))?.run;
+  const { dir, command, proven, outline } =
+    first ?? runs.find((run) => run.dir !== null) ?? runs[0]!;
+  const expected = [...new Set(runs.flatMap((run) => run.outline.expected))];
+  const titles = defects.map(({ name, title }) => ({ signature: name, title }));
+  const title = joinTitles(titles) || expected.join(", ");
 
   const drawn = all.filter(({ whole }) => whole !== undefined);
   const workloads = new Set(listSummaries(drawn).map(({ workload }) => workload));
@@ -100,9 +123,11 @@ export function joinClusters(all: readonly Joined[], deciding: readonly Joined[]
 
   return {
     dir,
-    command,
+    command: defects[0]?.command ?? command,
     verdict: proven,
-    ...describeDefects(findings, command),
+    defects,
+    violations: found.map(({ violation }) => violation),
+    details: describeDefects(defects),
     otherDirs: scored.flatMap((run) => (run.dir === dir ? [] : (run.dir ?? []))),
     // What the nodes have logged counts even if the trials of their cluster do not.
     logged: [...new Set(all.flatMap(({ summary }) => summary?.logged ?? []))],
@@ -112,16 +137,62 @@ export function joinClusters(all: readonly Joined[], deciding: readonly Joined[]
       expected,
       reached: sumReached(listSummaries(counted).map((run) => run.outline.reached)),
       scorecard: joinWorkloads(scored),
-      untested: [...untested, ...sorted.flatMap((run) => run.outline.untested)],
-      replies: Object.fromEntries(
-        sorted.flatMap((run) => Object.entries(run.outline.replies ?? {})),
-      ),
+      untested: [...untested, ...runs.flatMap((run) => run.outline.untested)],
+      replies: Object.fromEntries(runs.flatMap((run) => Object.entries(run.outline.replies ?? {}))),
       outcomes:
         (drawn.length > 0 ? ofDrawn : "") +
         sumOutcomes(listSummaries(counted).map((run) => run.outcomes)),
     },
   };
 }
+
+interface FoundDefect {
+  readonly defect: Defect;
+  /** The run with which its reruns are saved, or else the first that has shown it. */
+  readonly run: RunSummary;
+  readonly violation: SuiteViolation;
+}
+
+/** Groups the failures of the `failed` runs and of the reruns by their signatures. */
+function findDefects(
+  all: readonly Joined[],
+  failed: readonly RunSummary[],
+  reruns: RerunResults,
+): readonly FoundDefect[] {
+  const judged = listSummaries(
+    [...all, ...reruns.clusters].filter((one) => one.status !== "unknown"),
+  );
+  const sightings = [...failed, ...listSummaries(reruns.clusters)].flatMap((run) =>
+    listDistinct(run.findings).map(({ violation }, place) => ({ run, violation, place })),
+  );
+  const firsts = uniqBy(sightings, ({ violation }) => violation.signature);
+
+  return sortByHarm(firsts.map(({ violation }) => violation.signature)).map((name) => {
+    const measured = reruns.baselines.get(name);
+    const own = sightings.filter((one) => one.violation.signature === name);
+    const { run, violation, place } = own.find((one) => one.run.dir === measured?.dir) ?? own[0]!;
+    const baseline = measured?.baseline ?? null;
+    const defect: Defect = {
+      name,
+      ...tellDefect(name, judged.map(toJudgedCluster)),
+      count: sumBy(failed, ({ findings }) => countTrials(findings, name)),
+      trials: sumBy(listSummaries(all), ({ trials }) => trials),
+      command: addConfirmationTime(formatDefectCommand(run.command, name, place), baseline),
+      baseline,
+    };
+    return { defect, run, violation: { ...violation, dir: run.dir } };
+  });
+}
+
+export const toJudgedCluster = ({ dir, logForms, findings }: RunSummary): JudgedCluster => ({
+  dir,
+  logForms,
+  failures: listDistinct(findings).map(({ violation: { signature, title }, text }) => ({
+    signature,
+    title,
+    text,
+  })),
+});
 
 /** A campaign may have thousands of clusters, and the reason of each has its own figures. */
 const REASONS_MAX = 20;

@@ -81,11 +81,15 @@ function fitTest(
   };
 }
 
-/** What is missing are the settings whose clusters still work. */
+/** What is missing are the settings whose clusters still work. A violation is a result here, and no defect. */
 export function describeProgress(sweep: PlannedSweep, state: SearchState): SearchProgress {
   const working = state.others.filter(({ job, isParked }) => job !== null && !isParked);
   const missing = new Set(working.map(({ group }) => sweep.settings[group!]!.name));
-  return { ...countProgress(state, planSearch(sweep, state.records).forMs), missing: [...missing] };
+  return {
+    ...countProgress(state, planSearch(sweep, state.records).forMs),
+    defects: 0,
+    missing: [...missing],
+  };
 }
 
 /**

@@ -53,6 +53,15 @@ export const REQUEST_KINDS = [
 ] as const;
 export type RequestKind = (typeof REQUEST_KINDS)[number];
 
+/** What a single request has done to its key. */
+export const ACCESSES = ["create", "overwrite", "cas", "delete", "read"] as const;
+
+/** A request that a walk has sent. Its key is only a label, because a rerun has keys of its own. */
+export interface SentRequest {
+  readonly access: (typeof ACCESSES)[number];
+  readonly key: string;
+}
+
 export interface GeneratorContext {
   /** The time since the run's first operation, ns. */
   readonly time: number;
@@ -72,6 +81,8 @@ export interface GeneratorContext {
   readonly wantsWrites?: boolean;
   /** The request that a walk asks for. Absent outside of walks. */
   readonly wants?: RequestKind;
+  /** The request that an earlier run of that walk has sent in this place. Absent: it is drawn. */
+  readonly same?: SentRequest;
   /** The threads that a combinator restricted the generator to, ascending. Absent: all threads. */
   readonly threads?: readonly number[];
 }

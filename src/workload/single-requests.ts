@@ -8,7 +8,7 @@ import { uniformIndex } from "../../checker/base/random.js";
 import { EDGE_CASES, PLAIN_PREFIX } from "../../checker/edge-cases.js";
 import type { Json, OpEvent } from "../../checker/history/event.js";
 import { generateObservingOps, type Op } from "./generate-ops.js";
-import type { Generator } from "./generator.js";
+import type { Generator, SentRequest } from "./generator.js";
 
 interface Options {
   readonly seed: number;
@@ -43,11 +43,15 @@ export function generateSingleRequests(options: Options): Generator {
   let unread = written.values();
   const takeUnread = (): string | undefined =>
     unread.next().value ?? (unread = written.values()).next().value;
+  /** For each key of the walk that is being repeated, the key that stands for it now. */
+  const standIns = new Map<string, string>();
+  /** For each key that was created for such a one, which that is. */
+  const originals = new Map<string, string>();
 
   return generateObservingOps<State>({
     seed,
     state: { hasSentCas: false, sent: [], acknowledged: [] },
-    op(n, random, _, state, { wants = "read" }) {
+    op(n, random, _, state, { wants = "read", same }) {
       const number = first + n;
       const value = number % values;
       const create = (prefix: string): Op => ({ f: "write", key: prefix + number, value });
@@ -69,6 +73,26 @@ export function generateSingleRequests(options: Options): Generator {
         return { f: "write", key: old.key, value: isDelete ? null : value };
       };
 
+      const repeat = ({ access, key: original }: SentRequest): Op => {
+        if (access === "create") {
+          const op = create(PLAIN_PREFIX);
+          originals.set(op.key!, original);
+          standIns.set(original, op.key!);
+          return op;
+        }
+
+        // If the step that created the key is left out, the latest key takes its place.
+        const key = standIns.get(original) ?? existing.at(-1)?.key;
+        if (key !== undefined) standIns.set(original, key);
+        if (access === "read") return read(key);
+
+        const old = existing.find((write) => write.key === key);
+        if (old !== undefined || key === undefined) return change(access, old);
+        // No value is known that a compare-and-set could expect.
+        return { f: "write", key, value: access === "delete" ? null : value };
+      };
+
+      if (same !== undefined) return repeat(same);
       switch (wants) {
         case "read":
           return read();
@@ -108,6 +132,9 @@ export function generateSingleRequests(options: Options): Generator {
     },
     observe(state, event) {
       if (event.f !== "read" && event.key !== null) written.add(event.key);
+      // Of several tries to create a key, the one that has succeeded counts.
+      const original = event.type === "ok" && event.key !== null && originals.get(event.key);
+      if (original && event.f === "write") standIns.set(original, event.key);
       return noteWrite(state, event);
     },
   });

@@ -2,10 +2,10 @@
 
 import { expect, test } from "vitest";
 import { describeReruns, describeSearch } from "../../src/cli/progress-text.js";
-import type { RerunProgress } from "../../src/rerun/reruns.js";
+import type { RerunProgress } from "../../src/rerun/rerun-defect.js";
 import type { SearchProgress } from "../../src/search/policy.js";
 
-const SEARCH = { trials: 31, clusters: 9, parked: 0, leftMs: 0, missing: [], settings: [] };
+const SEARCH = { trials: 31, clusters: 9, parked: 0, leftMs: 0, missing: [], defects: 0 };
 
 test.each<[Partial<SearchProgress>, string]>([
   [{ leftMs: 40_000, missing: ["bulk"], parked: 1 }, ", 40 s left"],
@@ -16,36 +16,34 @@ test.each<[Partial<SearchProgress>, string]>([
   expect(describeSearch({ ...SEARCH, ...progress })).toBe(`31 trials done, 9 clusters${end}`);
 });
 
-const describeAfter = (failed: number, passed: number, more: Partial<RerunProgress> = {}) => {
-  const all = failed + passed;
-  const tally = {
-    failed,
-    passed,
-    missed: 0,
-    unknown: 0,
-    early: 0,
-    symptoms: {},
-    counted: all,
-    all,
-  };
-  return describeReruns({ tally, begun: 8, ...more });
-};
+test("a search that has failed counts its defects", () => {
+  expect(describeSearch({ ...SEARCH, defects: 2, leftMs: 5000 })).toBe(
+    "31 trials done, 2 defects, 9 clusters, 5 s left",
+  );
+});
 
-test("reruns say how many are under way until one has a result", () => {
-  const confirming = { symptom: "lost write", needed: 12 };
+test("reruns say their stage, how far they have got, and how much time they have", () => {
+  const describe = (verdict: object, more: Partial<RerunProgress> = {}): string =>
+    describeReruns({
+      verdict: { smallest: null, baseline: null, ...verdict } as RerunProgress["verdict"],
+      tally: { failed: 2, passed: 7, counted: 9, all: 9 },
+      foundParts: 10,
+      lacking: null,
+      leftMs: 40_000,
+      ...more,
+    });
+
   expect([
-    describeAfter(1, 4, { removed: 0.7 }),
-    describeAfter(0, 0),
-    describeAfter(2, 1),
-    describeAfter(0, 0, { confirming }),
-    describeAfter(0, 7, { confirming }),
-    describeAfter(15, 1, { confirming }),
+    describe({ stage: "shrinking" }),
+    describe({ stage: "shrinking", smallest: [4, 5] }),
+    describe({ stage: "measuring" }),
+    describe({ stage: "measuring", baseline: { hits: 1, reruns: 3 } }, { leftMs: 0 }),
+    describe({ stage: "confirming" }, { lacking: { passes: 12, ms: 9000 } }),
   ]).toEqual([
-    "shrinking: 70 % shorter after 5 reruns",
-    "measuring: waiting for the results of 8 reruns",
-    "measuring: a violation in 2 of 3 reruns",
-    "confirming: waiting for the results of 8 reruns",
-    'confirming: no "lost write" so far, after 7 of 12 reruns',
-    'confirming: no "lost write", but other violations in 15 of 16 reruns',
+    "shrinking: no failure after 9 reruns; 40 s left",
+    "shrinking: 2 of 10 steps after 9 reruns; 40 s left",
+    "measuring: 9 reruns so far; 40 s left",
+    "measuring: it shows in 1 of 3 reruns; stopping",
+    "confirming: 7 reruns passed, 12 to go; 40 s left",
   ]);
 });

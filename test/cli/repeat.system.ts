@@ -1,14 +1,18 @@
 /** `kvtest run --like` after a change to the store. */
 
-import { existsSync, readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { basename, dirname, join } from "node:path";
+import { execa } from "execa";
 import { expect, test } from "vitest";
 import { isolate } from "../../nemesis/schedule/grudge.js";
 import { runInProject } from "../run/broken-stores.js";
-import { freshDir } from "./kvtest.js";
+import { freshDir, repoRoot } from "./kvtest.js";
+import { parseResults } from "./suite-results.js";
 
 const STORE = join(import.meta.dirname, "../run/suite-store.mjs");
-const LIKE = ["run", "--db", "kvtest.config.yaml", "--like", "runs/latest"];
+const TWO_DEFECTS = join(import.meta.dirname, "../run/two-defects-store.mjs");
+const KVTEST = join(repoRoot, "dist/src/cli/main.js");
+const LIKE = ["run", "--db", "kvtest.config.yaml", "--for", "9m", "--like", "runs/latest"];
 
 function writeSuite(dir: string, run: object, fields: object = {}): void {
   const database = {
@@ -22,11 +26,10 @@ function writeSuite(dir: string, run: object, fields: object = {}): void {
   writeFileSync(join(dir, "kvtest.config.yaml"), JSON.stringify(suite));
 }
 
-/** Writes down that the trials which have failed again do so in each of ten reruns. */
-function writeFailures(dir: string, fields: object = {}): void {
-  const { trials } = JSON.parse(readFileSync(join(dir, "runs/latest/shrunk.json"), "utf8"));
-  const frequency = { trials, hits: 10, reruns: 10, ...fields };
-  writeFileSync(join(dir, "runs/latest/failures.json"), JSON.stringify(frequency));
+/** Measures the baseline of the latest run, however long that takes on this machine. */
+async function measure(dir: string, env: Record<string, string>): Promise<void> {
+  const { output } = await runInProject(dir, LIKE, env);
+  expect(output).toContain("what now Fix it, and run the same line. defect");
 }
 
 test.concurrent("a change that only delays the stale answer past the timeout is no fix", async () => {
@@ -41,7 +44,7 @@ test.concurrent("a change that only delays the stale answer past the timeout is 
     INDEX_MS: "2000",
   });
   expect(delayed.exitCode, delayed.output).toBe(1);
-  expect(delayed.output).toMatch(/A violation shows in [1-9]/);
+  expect(delayed.output).toMatch(/INVALID .*reads returned old values/);
 });
 
 test.concurrent("a fix is confirmed although it makes the followers refuse reads", async () => {
@@ -61,9 +64,7 @@ test.concurrent("a fix is confirmed although it makes the followers refuse reads
   const ci = await runInProject(dir, ["ci", "--quiet"], { READS: "local" });
   expect(ci.exitCode, ci.output).toBe(1);
 
-  // One rerun saves its trials. The counts are then raised, since measuring them takes nine more.
-  await runInProject(dir, [...LIKE, "--fail-fast"], { READS: "local" });
-  writeFailures(dir, { needs: ["isolated-read", "isolated-write"] });
+  await measure(dir, { READS: "local" });
 
   writeSuite(dir, run, { clientNodes: ["n1"] });
   const fixed = await runInProject(dir, LIKE, { READS: "leader" });
@@ -71,32 +72,73 @@ test.concurrent("a fix is confirmed although it makes the followers refuse reads
   expect(fixed.output).toContain("the reruns do not compare the replicas");
 });
 
-test("a gate shrinks its story in the time that it has left", async () => {
+test("a gate lists all defects with their baselines, and each line confirms the fix of its own", async () => {
   const dir = freshDir();
-  writeSuite(dir, { trials: "usual", nemesis: "partition" }, { failover: "never" });
-  const args = ["ci", "--quiet", "--seed", "1", "--jobs", "2", "--for", "5m"];
-  const ci = await runInProject(dir, args, { READS: "local" });
+  const start = { command: "node", args: [TWO_DEFECTS, "{host}", "{port}", "{data}"] };
+  const fields = { start, failover: "never", edgeCases: [] };
+  writeSuite(dir, { nodes: 1, trials: "usual", nemesis: "kill" }, fields);
 
-  expect(ci.exitCode, ci.output).toBe(1);
-  expect(ci.output).toMatch(/FAIL .* A violation shows in \d+ of \d+ reruns.* reproduce /);
-  expect(ci.output).not.toContain("not shrunk");
-  expect(existsSync(join(dir, "runs/latest/shrunk.json"))).toBe(true);
+  // The gate is stopped as soon as it has measured both.
+  const stop = new AbortController();
+  const gate = execa("node", [KVTEST, "ci", "--json", "--for", "9m"], {
+    cwd: dir,
+    env: { BUGS: "forgets,crashes" },
+    reject: false,
+    cancelSignal: stop.signal,
+    killSignal: "SIGINT",
+    forceKillAfterDelay: false,
+  });
+  await expect.poll(() => listMeasured(dir), { timeout: 500_000, interval: 500 }).toHaveLength(2);
+  stop.abort();
+
+  const { defects } = parseResults((await gate).stdout)[0]!.attempts[0]!;
+  expect(defects).toMatchObject([
+    { name: "lost-writes", baseline: { isComplete: true } },
+    { name: expect.stringMatching(/^crash-/), baseline: { isComplete: true } },
+  ]);
+  expect(defects[1]!.story.join("\n")).toContain("the index is broken");
+
+  const like = async (place: number, BUGS: string) => {
+    const path = defects[place]!.command.split(" ").at(-1)!;
+    const args = [KVTEST, ...LIKE.slice(0, -1), path, "--json"];
+    const { stdout } = await execa("node", args, { cwd: dir, env: { BUGS }, reject: false });
+    const { status, gone } = JSON.parse(stdout);
+    return [status, ...gone].join(" ");
+  };
+  expect(await like(0, "forgets")).toBe("invalid");
+  expect(await like(1, "")).toBe(`valid ${defects[1]!.name}`);
 });
+
+/** The files of the defects whose test walk has failed six times. */
+function listMeasured(dir: string): readonly string[] {
+  const files = readdirSync(dir, { recursive: true, encoding: "utf8" });
+  return files
+    .filter((file) => basename(file) === "reruns.jsonl")
+    .filter((file) => {
+      const hit = new RegExp(
+        `"kind":"count".*"signatures":[^\\]]*"${basename(dirname(file))}"`,
+        "g",
+      );
+      return (readFileSync(join(dir, file), "utf8").match(hit)?.length ?? 0) >= 6;
+    });
+}
 
 test("an election or a stale answer that outlasts the steps of a walk is no fix", async () => {
   const dir = freshDir();
   const raft = join(import.meta.dirname, "../run/raft-store.mjs");
   const start = { command: "node", args: [raft, "{name}", "{port}", "{data}", "{peers}"] };
-  const faults =
-    "walk with waits of 2000ms; n1 cut off, until write at n2 n3, 6 reads; again for each node";
+  const faults = [
+    "walk with waits of 2000ms",
+    "n1 cut off, until write at n2 n3, 6 reads",
+    "n2 cut off, until write at n1 n3, 6 reads",
+    "n3 cut off, until write at n1 n2, 6 reads",
+  ].join(";");
   writeSuite(dir, { faults }, { start });
   const broken = { BUGS: "reads-without-quorum", ELECT_MS: "500" };
   const ci = await runInProject(dir, ["ci", "--quiet", "--fail-fast", "--runs", "5"], broken);
   expect(ci.exitCode, ci.output).toBe(1);
 
-  // As above, the counts are written down instead of being measured.
-  await runInProject(dir, [...LIKE, "--fail-fast"], broken);
-  writeFailures(dir);
+  await measure(dir, broken);
 
   const slower = await runInProject(dir, [...LIKE, "--fail-fast"], { ...broken, ELECT_MS: "4500" });
   expect(slower.exitCode, slower.output).toBe(1);

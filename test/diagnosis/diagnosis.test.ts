@@ -6,10 +6,10 @@ import { judgeHistory } from "../../checker/judge.js";
 import {
   describeExample,
   explainFindings,
-  formatFindings,
   formatTrialTable,
 } from "../../src/diagnosis/diagnosis-text.js";
 import { diagnose } from "../../src/diagnosis/violations.js";
+import { tellFirst } from "./first-story.js";
 
 type Events = readonly object[];
 
@@ -64,7 +64,7 @@ function explainAs(options: Parameters<typeof judgeHistory>[1], ...parts: readon
   return {
     found,
     printed: explainFindings(violations, 80).join("\n"),
-    brief: formatFindings(violations, 80).join("\n"),
+    brief: tellFirst(violations, 80).join("\n"),
     table: formatTrialTable(table).join("\n"),
   };
 }

@@ -1,13 +1,7 @@
 import { expect, test } from "vitest";
 import { findEdgeCase } from "../../checker/edge-cases.js";
 import { judgeHistory } from "../../checker/judge.js";
-import { summarizeDefect } from "../../src/diagnosis/defect-summary.js";
-import {
-  explainFindings,
-  formatFindings,
-  formatReruns,
-  STORED_COLUMNS,
-} from "../../src/diagnosis/diagnosis-text.js";
+import { explainFindings, formatLogLines } from "../../src/diagnosis/diagnosis-text.js";
 import { joinTitles } from "../../src/diagnosis/outline.js";
 import { diagnose } from "../../src/diagnosis/violations.js";
 import type { ReportInput } from "../../src/report/report.js";
@@ -22,8 +16,9 @@ import {
   WALK,
   write,
 } from "../report/failed-walk.js";
+import { tellFirst } from "./first-story.js";
 
-const print = (run: ReportInput): string => formatFindings(diagnose(run).violations, 90).join("\n");
+const print = (run: ReportInput): string => tellFirst(diagnose(run).violations, 90).join("\n");
 const printSteps = (run: ReportInput) => print(run).trimEnd().split("\n\n")[0]!.split("\n");
 
 test("a walk of ten outages is shown step by step", async () => {
@@ -128,7 +123,7 @@ test("crashes are one defect if their logs report the same failure, whatever the
     });
     const { history } = recordRun([[write("n1", "x", 1), ...exits]]);
     const verdict = judgeHistory(history, { expectedChecks: ["linearizable"] });
-    return joinTitles(diagnose({ history, verdict }).violations);
+    return joinTitles(diagnose({ history, verdict }).violations.map(({ violation }) => violation));
   };
   const [cache, index] = ["Assertion `len == idx' failed", "panic: index out of range"];
 
@@ -142,38 +137,11 @@ test("crashes are one defect if their logs report the same failure, whatever the
   );
 });
 
-test("a new log line is shown with its file, its number and its count, in place of its time", () => {
+test("a log line is shown with its file, its number and its count, in place of its time", () => {
   const text = "2027/01/03 14:06:14.120 WARN: peer n2 marked dead";
-  const newLines = [{ source: "n1.log:212", text, count: 58 }];
-  const finding = { ...diagnose(failedWalk()).violations[0]!, newLines };
-  expect(formatFindings([finding], 90).slice(-3)).toEqual([
-    "New in the logs:",
+  expect(formatLogLines([{ source: "n1.log:212", text, count: 58 }], 90)).toEqual([
     "  n1.log:212  WARN: peer n2 marked dead  (58 times)",
-    "",
   ]);
-});
-
-test("what only failed reruns have logged takes the place of the new log lines", () => {
-  const toLines = (text: string) => [{ source: "n1.log:7", text, count: 1 }];
-  const finding = { ...diagnose(failedWalk()).violations[0]!, newLines: toLines("new") };
-  const { text } = summarizeDefect(finding);
-  const tally = { failed: 3, counted: 10 };
-
-  expect(formatReruns(text, tally, [])).toEqual([
-    ...formatFindings([finding], STORED_COLUMNS),
-    "A violation shows in 3 of 10 reruns.",
-    "",
-  ]);
-  expect(formatReruns(text, tally, toLines("skipped"))).toEqual([
-    ...formatFindings([{ ...finding, newLines: [] }], STORED_COLUMNS),
-    "A violation shows in 3 of 10 reruns. Only the failed ones logged:",
-    "  n1.log:7  skipped",
-    "",
-  ]);
-  // The excerpt of a crash has those lines already.
-  expect(formatReruns({ ...text, hasExcerpt: true }, tally, toLines("skipped"))).toEqual(
-    formatReruns(text, tally, []),
-  );
 });
 
 test("the story of a hang ends with all faults over", () => {

@@ -13,7 +13,6 @@ import type { History, Operation } from "../../checker/history/operation.js";
 import { LEVELS, type LevelName } from "../../checker/isolation/levels.js";
 import { judgeHistory } from "../../checker/judge.js";
 import type { CheckableWorkload } from "../../checker/workload/workload.js";
-import { formatFindings } from "../../src/diagnosis/diagnosis-text.js";
 import { diagnose } from "../../src/diagnosis/violations.js";
 import { holdsByAxioms } from "../checker/isolation/axioms.js";
 import { smallEvents } from "../checker/isolation/random-history.js";
@@ -22,6 +21,7 @@ import { generateHistory, isLinearizable } from "../checker/workload/random-hist
 import { between, type Draw, drawn, forAll } from "../support/drawn.js";
 import { longTest } from "../support/long-tests.js";
 import { rounds } from "../support/rounds.js";
+import { tellFirst } from "./first-story.js";
 
 type Request = Pick<Operation, "f" | "value">;
 type State = readonly number[];
@@ -137,7 +137,7 @@ test.each([
         statistics: false,
       });
       for (const found of diagnose({ history, verdict }).violations) {
-        const text = formatFindings([found], 100).join("\n");
+        const text = tellFirst([found], 100).join("\n");
         expect(isAllowed(history, found.violation.operations, definition), text).toBe(false);
         proofs++;
       }
@@ -170,7 +170,7 @@ longTest.each(["list-append", "rw-register"] as const)(
       const judged = checkHistory(lines, { workload: { name }, expect: level.name as LevelName });
       for (const found of diagnose(judged).violations) {
         const shown = fromEvents(hideOthers(events, found.violation.operations), name);
-        expect(holdsByAxioms(shown, level), formatFindings([found], 100).join("\n")).toBe(false);
+        expect(holdsByAxioms(shown, level), tellFirst([found], 100).join("\n")).toBe(false);
         proofs++;
       }
     });

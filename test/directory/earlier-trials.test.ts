@@ -69,7 +69,7 @@ test("the lines of a walk become its steps, and without them it still runs", () 
   const step = { away: ["n1"], way: "killed", until: "read", present: ["n2"] };
 
   expect(parseFields({ isWalk: true, lines })).toMatchObject({
-    value: [{ walk: { holdMs: 9, steps: [step], isForEachNode: true } }],
+    value: [{ walk: { holdMs: 9, steps: [step] } }],
   });
   expect(parseFields({ isWalk: true, lines: ["n1 asleep"] })).toEqual({
     ok: true,

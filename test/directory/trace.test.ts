@@ -170,25 +170,6 @@ test("many new lines that a node writes at once do not hide a more common one", 
 
 const story = { steps: [{ time: 1000 * MS }], endTime: 5010 * MS } as unknown as Story;
 
-test("the new lines are those of a form that first appears in the story, nearest to the violation", () => {
-  const logs = [
-    log(-Infinity, "a", "started in 3 ms"),
-    log(500, "a", "before the story"),
-    log(2100, "a", "lost peer 1"),
-    log(2200, "b", "lost peer 0"),
-    log(3000, "b", "starts an election"),
-    { ...log(4000, "a", "skips entry 7"), number: 5 },
-    { ...log(4000, "a", "and what follows from that"), number: 6 },
-    log(4500, "a", "started in 4 ms"),
-    log(6000, "a", "skips entry 8"),
-    log(6000, "a", "after the violation"),
-  ];
-  expect(traceViolation(violation, { ...source, logs, story }).newLines).toEqual([
-    { source: "b.log:1", text: "starts an election", count: 1 },
-    { source: "a.log:5", text: "skips entry 7", count: 2 },
-  ]);
-});
-
 test("an error that lasts from before the violation to the end does not become usual", () => {
   const history = pairEvents(events.slice(1).map((event, index) => ({ ...event, index })));
   const logs = [4900, 5005, 6000, 9000].map((ms) => log(ms, "a", "the queue is jammed"));
@@ -198,7 +179,6 @@ test("an error that lasts from before the violation to the end does not become u
   );
 
   expect(trace.lines.map(({ kind }) => kind)).toContain("unusual");
-  expect(trace.newLines).toEqual([{ source: "a.log:1", text: "the queue is jammed", count: 4 }]);
 });
 
 /** Records a log that is written at once during the operation. */

@@ -5,10 +5,11 @@
 
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { judgeSearch, type SearchShare } from "../../src/gate/evidence.js";
-import { chooseJob, isNeeded } from "../../src/gate/next-job.js";
+import { judgeSearch, listLacks, type SearchShare } from "../../src/gate/evidence.js";
+import { chooseJob, isNeeded, TRIAL_MIN_MS } from "../../src/gate/next-job.js";
 import {
   type JobLabel,
+  joinSearches,
   keepSettled,
   listClusterRecords,
   type RunSummary,
@@ -195,17 +196,31 @@ test("a store passes if it reaches everything within three tries, and never if s
   });
 });
 
-test("after the time only what a pass lacks begins, and after a violation only first trials do", () => {
+test("after the time only what a pass lacks begins, and after a violation a pass lacks only first trials", () => {
   forAllPools(drawPools(ANY, SHORT), (pool) => {
     const { begun } = simulate(pool);
     for (const [i, job] of begun.entries()) {
       if (job.atMs >= pool.forMs) expect(isNeeded(job)).toBe(true);
 
       const earlier = begun.slice(0, i).filter(({ share }) => share === job.share);
-      if (job.afterViolation) expect(earlier.filter(({ isAimed }) => isAimed)).toEqual([]);
+      if (job.afterViolation && isNeeded(job)) {
+        expect(earlier.filter(({ isAimed }) => isAimed)).toEqual([]);
+      }
       expect(earlier.some(({ number }) => number === job.number)).toBe(job.isRepeated === true);
     }
   });
+});
+
+test("a search that has failed goes on for its whole time", () => {
+  const failing = { ...FAULTLESS, harm: fc.constant("invalid" as const) };
+  forAllPools(
+    drawPools(failing, fc.constant(200_000)),
+    (pool) => {
+      const isTimed = pool.shares.some(({ share }) => share > 0);
+      if (isTimed) expect(simulate(pool).endMs).toBeGreaterThan(pool.forMs - TRIAL_MIN_MS);
+    },
+    200,
+  );
 });
 
 test("a correct store gets each share once, and its search ends when the time or the last of those does", () => {
@@ -231,6 +246,30 @@ test("in a long search each share gets its part of the time, also with a single 
     }
   };
   forAllPools(drawPools(FAULTLESS, fc.constant(1_500_000)), check, 20);
+});
+
+test("parts are judged as one search, but no part makes up for a cluster without a verdict in another", () => {
+  const seen = new Set<string>();
+  const check = (pool: Pool): void => {
+    const faultless = pool.shares.map((one) => ({
+      ...one,
+      misses: 0,
+      isEffective: true,
+      harm: "none" as const,
+    }));
+    const own = simulate(pool).records;
+    const passed = simulate({ ...pool, shares: faultless }).records;
+    const repeated = passed.map((one) => ({ ...one, isRepeated: true }));
+    const { status } = judgeSearch(pool.shares, joinSearches([own, passed, repeated]));
+
+    // The other parts have all the evidence, so only what went wrong in this one counts.
+    const isDoubted = listLacks(pool.shares, own).some(({ kind }) => kind === "verdict");
+    const alone = judgeSearch(pool.shares, own).status;
+    expect(status).toBe(alone === "invalid" || isDoubted ? alone : "valid");
+    seen.add(status);
+  };
+  forAllPools(drawPools(ANY, SHORT), check);
+  expect(seen.size).toBe(3);
 });
 
 const SHARES = [{ name: "usual", subject: "a", share: 1, effects: [] }];

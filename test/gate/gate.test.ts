@@ -4,7 +4,6 @@ import { readdirSync, readFileSync, realpathSync, writeFileSync } from "node:fs"
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { loadSuite } from "../../src/config/suite.js";
-import { listFaults } from "../../src/core/trial.js";
 import type { SearchRecord } from "../../src/search/records.js";
 import { kvtestHere } from "../cli/kvtest.js";
 import { project } from "../cli/suite-project.js";
@@ -54,21 +53,27 @@ tests: [{ name: x, expect: [linearizable] }]`,
 longTest("--like shrinks the violation of a simulated gate, and confirms its fix", async () => {
   const dir = project("run: { simulate: true, mode: raft, nodes: 3, set: bug=raft-no-read-index }");
   const gate = await kvtestHere("ci --quiet --seed 1 --for 0 --jobs 1 --fail-fast".split(" "), dir);
-  expect(gate.stdout).toContain("This story is not shrunk.");
+  expect(gate.stdout).toContain("Before you change the store");
 
   const run = realpathSync(join(dir, "runs/latest"));
   const like = async () =>
-    JSON.parse((await kvtestHere(["run", "--like", run, "--json"], dir)).stdout);
-  const countFaults = (file: string): number =>
-    listFaults(JSON.parse(readFileSync(join(run, file), "utf8")).trials.slice(0, 1)).length;
-  expect(await like()).toMatchObject({ status: "invalid", before: null });
-  expect(countFaults("shrunk.json")).toBeLessThan(countFaults("faults.json"));
+    JSON.parse((await kvtestHere(["run", "--like", run, "--for", "1h", "--json"], dir)).stdout);
+  const measured = await like();
+  expect(measured).toMatchObject({ status: "invalid", before: null });
+  expect(measured.defects).toMatchObject([
+    { name: "wrong-answers", baseline: { isComplete: true } },
+  ]);
 
   // The bug is a setting of the reference store, so the fix is to take it out of the recorded test.
   const config = JSON.parse(readFileSync(join(run, "config.json"), "utf8"));
   delete config.database.settings.bug;
   writeFileSync(join(run, "config.json"), JSON.stringify(config));
-  expect(await like()).toMatchObject({ status: "valid", reruns: { failed: 0 } });
+  const passed = measured.defects[0].baseline.passes;
+  expect(await like()).toMatchObject({
+    status: "valid",
+    gone: ["wrong-answers"],
+    reruns: { failed: 0, passed },
+  });
 });
 
 longTest(

@@ -58,14 +58,32 @@ test("a page that cannot be written is a warning", () => {
   `);
 });
 
-test("the page shows the story of a violation, or else the reason of a failure, and folds the details", () => {
+test("the page tells each defect with its line, and gives the reason of any other failure", () => {
   const { attempts, ...result } = describeFailure("the reason", "<img>");
   const failed = { ...attempts[0]!, outcome: "fail", details: ["the details"] } as const;
-  const listShown = (story: string[]) =>
-    writePage({
-      results: [{ ...result, outcome: "fail", attempts: [{ ...failed, story }] }],
-    }).match(/the (reason|story|details)|<details>/g);
+  const listShown = (names: string[]) => {
+    const defects = names.map((name) => ({
+      name,
+      title: name,
+      count: 1,
+      trials: 9,
+      story: [`the story of ${name}`],
+      dir: null,
+      command: `the line of ${name}`,
+      baseline: null,
+    }));
+    const page = writePage({
+      results: [{ ...result, outcome: "fail", attempts: [{ ...failed, defects }] }],
+    });
+    return page.match(/the (reason|details|(story|line) of \w+)|<details>/g);
+  };
 
-  expect(listShown(["the story"])).toEqual(["the story", "<details>", "the details"]);
+  expect(listShown(["hang", "crash"])).toEqual([
+    "the story of hang",
+    "the line of hang",
+    "the story of crash",
+    "the line of crash",
+    "<details>",
+  ]);
   expect(listShown([])).toEqual(["the reason", "<details>", "the details"]);
 });

@@ -53,7 +53,7 @@ const attempt = (over: Partial<Attempt>): Attempt => ({
   because: "fine",
   violations: [],
   details: [],
-  story: [],
+  defects: [],
   logged: [],
   tookMs: 1500,
   ...over,

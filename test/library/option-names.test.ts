@@ -45,6 +45,7 @@ test("kvtest run has the options of a test and of runTest", () => {
   expectSameNames(runCommand(), { ...own, ...shared }, [
     "db",
     "like",
+    "for",
     "shard",
     "open",
     "verbose",

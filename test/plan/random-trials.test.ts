@@ -8,12 +8,9 @@ import { loadDatabase } from "../../src/config/load.js";
 import { withOptions } from "../../src/config/options.js";
 import { requireResolved } from "../../src/config/resolve-test.js";
 import type { ResolvedTest } from "../../src/core/resolved-test.js";
-import type { Trial } from "../../src/core/trial.js";
 import { runResolvedTest } from "../../src/harness/run-test.js";
-import { wait } from "../../src/plan/cast.js";
 import { freshDir, kvtestHere } from "../cli/kvtest.js";
 import { listWaits, planReference, toFailover, unfoldPlan } from "../config/plan-test.js";
-import { play } from "../rerun/play-reruns.js";
 import { longTest } from "../support/long-tests.js";
 
 const RAFT = {
@@ -201,17 +198,4 @@ longTest("--like and --faults repeat the trials that a run has drawn", async () 
     [drawn, drawn],
   );
   rmSync(dir, { recursive: true });
-});
-
-test("the shortest series has only the trials that a violation needs", async () => {
-  const trials = "abcdefg"
-    .split("")
-    .map((name): Trial => ({ name, purpose: "named", actions: [wait(9)] }));
-  const nameTrials = (series: readonly Trial[]) => series.map(({ name }) => name).join("");
-  const shorten = async (needed: RegExp) => {
-    const rerun = (one: readonly Trial[]) => (needed.test(nameTrials(one)) ? "l" : "p");
-    const { series, measured } = await play("", { trials, rerun });
-    return measured && nameTrials(series);
-  };
-  expect(await Promise.all([/g/, /d.*g/, /b/, /h/].map(shorten))).toEqual(["g", "dg", "b", null]);
 });

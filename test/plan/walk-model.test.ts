@@ -9,7 +9,8 @@ import type { WalkStep } from "../../src/core/walk.js";
 import { parseTrials } from "../../src/directory/config-file.js";
 import { createCast, REVERT_ALL } from "../../src/plan/cast.js";
 import { drawWalk, listMixes, MIXES } from "../../src/plan/mixes.js";
-import { buildWalk, findStep, listTurns } from "../../src/plan/walk.js";
+import { repeatWalk } from "../../src/plan/repeat-walk.js";
+import { buildWalk, findStep } from "../../src/plan/walk.js";
 import { formatWalk, parseWalk } from "../../src/plan/walk-text.js";
 import { createNumbering } from "../../src/plan/written-plan.js";
 import { rounds } from "../support/rounds.js";
@@ -165,14 +166,13 @@ test("each step has one read of the latest write, and the first requests belong 
   });
 });
 
-test("a walk for each node is the same walk with the names of all nodes shifted", () => {
+test("a turned walk is the same walk with the names of all nodes shifted", () => {
   forAllWalks((trial, resolved) => {
     const { nodes } = resolved.test;
-    const walk = { ...trial.walk!, isForEachNode: true };
     const shift = (line: string, turn: number): string =>
       line.replaceAll(/\bn(\d)\b/g, (_, number) => nodes[(number - 1 + turn) % nodes.length]!);
 
-    expect(listTurns([{ ...trial, walk }], resolved).map((one) => formatWalk(one.walk!))).toEqual(
+    expect(nodes.map((_, turn) => formatWalk(repeatWalk(trial, resolved, { turn }).walk!))).toEqual(
       nodes.map((_, turn) => formatWalk(trial.walk!).map((line) => shift(line, turn))),
     );
   });

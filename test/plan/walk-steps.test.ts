@@ -13,13 +13,8 @@ import { parseTrials } from "../../src/directory/config-file.js";
 import { createCast, wait } from "../../src/plan/cast.js";
 import { buildFailures, buildTakeovers } from "../../src/plan/mixes.js";
 import { measureFailover } from "../../src/plan/named-trials.js";
-import {
-  buildWalk,
-  findStep,
-  findStepOfFault,
-  rebuildWalk,
-  renameNodes,
-} from "../../src/plan/walk.js";
+import { repeatWalk } from "../../src/plan/repeat-walk.js";
+import { buildWalk, findStep, findStepOfFault, renameNodes } from "../../src/plan/walk.js";
 import { formatStep, parseWalk } from "../../src/plan/walk-text.js";
 import { createNumbering } from "../../src/plan/written-plan.js";
 import { planStore } from "./plan-store.js";
@@ -80,14 +75,13 @@ test("an instruction that is put in anywhere leaves the others in their steps", 
   }
 });
 
-test("a walk with some of the steps is like a new one, but keeps its purpose and its aims", () => {
+test("a walk with some of the steps is like a new one, but keeps its purpose", () => {
   const own = { purpose: "takeovers", aims: ["all-served"] } as const;
-  const shorter = rebuildWalk({ ...TRIAL, ...own }, PLANNED, {
-    ...WALK,
-    steps: WALK.steps.slice(1),
-  });
+  const shorter = repeatWalk({ ...TRIAL, ...own }, PLANNED, { places: [1, 2] });
 
-  expect(shorter).toEqual({ ...build(STEPS[1], STEPS[2]), ...own });
+  expect(shorter).toEqual(
+    createNumbering()({ ...build(STEPS[1], STEPS[2]), purpose: "takeovers" }),
+  );
 });
 
 test("renaming changes each node that a step names", () => {

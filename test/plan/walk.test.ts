@@ -209,14 +209,6 @@ test("where kvtest does not carry the traffic, walks count no messages, and the 
 const planWalk = (steps: string) =>
   planReference({ simulate: true, nodes: 3, faults: `walk with waits of 1000ms; ${steps}` });
 
-test("a written walk can be repeated for each node", () => {
-  const { known } = createPlan(planWalk("n1 killed, until write at n2 n3; again for each node"));
-
-  expect(listFaults(known).map(({ fault }) => fault)).toEqual(
-    ["n1", "n2", "n3"].map((node) => ({ f: "kill", who: [node] })),
-  );
-});
-
 test.each([
   ["", "and then steps"],
   ["n1 isolated, until write at n2 n3", "WAY is one of: cut off"],

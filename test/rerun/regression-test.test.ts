@@ -15,7 +15,6 @@ import { createNumbering } from "../../src/plan/written-plan.js";
 import { saveRegressionTest } from "../../src/rerun/regression-test.js";
 import { freshDir } from "../cli/kvtest.js";
 import { longTest } from "../support/long-tests.js";
-import { toFailures } from "./play-reruns.js";
 
 const dir = freshDir();
 /** Only its content says that it is a suite. */
@@ -24,7 +23,11 @@ const file = join(dir, "ci.yaml");
 /** The lines of the test, without the first, "tests:", if the suite has that already. */
 async function write(resolved: ResolvedTest, isFirst = true) {
   const trials = createPlan(resolved).known.slice(-1);
-  const saved = await saveRegressionTest(resolved, { ...toFailures(5, 10), trials }, dir);
+  const saved = await saveRegressionTest(
+    resolved,
+    { signature: "lost-writes", hits: 5, reruns: 10, needs: [], trials },
+    dir,
+  );
   const lines = readFileSync(saved!, "utf8").split("\n");
   return { lines: lines.filter((line) => isFirst || line !== "tests:") };
 }
@@ -66,7 +69,7 @@ test("the trials come from a file, and what the user expected is kept", async ()
   const [kept] = await load(lines.join("\n"));
 
   expect(lines[0]).toBe(
-    "# Copy scheduled-faults-lost-write.json from this folder to that of the suite.",
+    "# Copy scheduled-faults-lost-writes.json from this folder to that of the suite.",
   );
   expect(describeTest(kept!.resolved)).toEqual(describeTest(resolved));
   expect(kept!.resolved.written).toMatchObject(resolved.written!);
@@ -79,7 +82,7 @@ test("a suite without tests keeps all its trials, and the new test runs often, w
   expect(tests.at(-1)!.isSeeded).toBe(false);
   expect(tests.map(({ name, runs }) => [name, runs])).toEqual([
     ["the search", 1],
-    ["leader down: lost write", 5],
+    ["leader down: lost-writes", 5],
   ]);
 });
 

@@ -1,207 +1,318 @@
-/** How often a violation is repeated, and when it counts as fixed. */
+/** How a defect is measured, and when it counts as fixed. */
 
-import { pick } from "es-toolkit";
+import { countBy } from "es-toolkit";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { listFaults, type Trial } from "../../src/core/trial.js";
-import { chooseShown, listNeeds } from "../../src/rerun/repeat-violation.js";
+import { describeMeasured } from "../../src/rerun/confirm.js";
 import {
-  countConfirmations,
-  type Rerun,
-  type RerunProgress,
-  type RerunRecord,
-} from "../../src/rerun/reruns.js";
-import { planReference } from "../config/plan-test.js";
+  computeLuck,
+  countPassesAgainstHalfFix,
+  countPassesAgainstLuck,
+} from "../../src/rerun/fisher.js";
+import type { DefectShape } from "../../src/rerun/reruns.js";
+import { listNeeds } from "../../src/rerun/target.js";
 import { rounds } from "../support/rounds.js";
-import { play, type Scenario, TRIALS, toFailures } from "./play-reruns.js";
+import {
+  CORRECT,
+  DefectFolder,
+  type Ending,
+  LOST,
+  loseWrites,
+  type Store,
+  shapeWalk,
+} from "./play-reruns.js";
 
-const BEFORE = toFailures(7, 10);
+const NEW = { code: "new" };
+const CRASH = { signatures: ["crash-01"], isEarly: true };
+const STALE = { signatures: ["wrong-answers"] };
 
-const nameTrials = (series: readonly Trial[]): string => series.map(({ name }) => name).join("");
+/** Its reruns end as these letters say, again and again. */
+function spell(letters: string): Store {
+  const endings: Record<string, Ending> = {
+    p: {},
+    l: { signatures: [LOST] },
+    s: STALE,
+    c: CRASH,
+    u: { isUnknown: true },
+    m: { hasNoFailover: true },
+  };
+  let count = 0;
+  return () => endings[letters[count++ % letters.length]!]!;
+}
 
-test("the rarer a violation was, the more reruns it takes to confirm its fix", () => {
-  const count = ([hits, reruns]: [number, number]) => countConfirmations({ hits, reruns });
-  // C(10, 5) / C(22, 5) is 0.0096, and C(30, 5) / C(73, 5) is 0.0095.
-  const frequencies: [number, number][] = [
-    [10, 10],
-    [5, 10],
-    [5, 30],
-    [2, 30],
+/** A folder with a complete baseline. By default, every other rerun has lost a write. */
+function measure(store = spell("lp"), shape?: DefectShape): DefectFolder {
+  const folder = new DefectFolder(shape);
+  expect(folder.like(store).baseline).toMatchObject({ isComplete: true });
+  return folder;
+}
+
+test("the chance of luck is that of all the ways to spread the hits over the reruns", () => {
+  const frequency = fc
+    .tuple(fc.nat(5), fc.nat(5))
+    .map(([hits, passes]) => ({ hits, reruns: hits + passes }));
+  const countBits = (bits: number): number => bits.toString(2).replaceAll("0", "").length;
+
+  const property = fc.property(frequency, frequency, (earlier, later) => {
+    fc.pre(earlier.reruns + later.reruns <= 12);
+    const ways = [...Array(2 ** (earlier.reruns + later.reruns)).keys()].filter(
+      (bits) => countBits(bits) === earlier.hits + later.hits,
+    );
+    const lucky = ways.filter((bits) => countBits(bits % 2 ** later.reruns) <= later.hits);
+    expect(computeLuck(earlier, later)).toBeCloseTo(lucky.length / ways.length, 9);
+  });
+  fc.assert(property, { numRuns: rounds(400) });
+});
+
+test("the rarer a defect was, the more passes it takes, and about twice as many to rule out half a fix", () => {
+  // C(10, 5) / C(22, 5) is 0.0096, C(30, 5) / C(73, 5) is 0.0095, and 1 / 100 is exactly the risk.
+  const baselines = [
+    { hits: 5, reruns: 10 },
+    { hits: 5, reruns: 30 },
+    { hits: 1, reruns: 1 },
   ];
-  expect(frequencies.map(count)).toEqual([10, 12, 43, null]);
+  expect(baselines.map((one) => countPassesAgainstLuck(one))).toEqual([12, 43, 99]);
+  expect(baselines.map((one) => countPassesAgainstHalfFix(one))).toEqual([26, 87, 199]);
 });
 
-test("a confirmation may take 100 reruns, but no more", () => {
-  expect(countConfirmations({ hits: 5, reruns: 68 })).toBe(100);
-  expect(countConfirmations({ hits: 5, reruns: 69 })).toBeNull();
+test("a baseline is complete after six hits, and a fix takes the passes that it announces", () => {
+  const shape = shapeWalk(1);
+  const folder = measure(spell("lp"), shape);
+  const { baseline, reruns, status } = folder.like(CORRECT, NEW);
+
+  expect(baseline).toMatchObject({ hits: 6, reruns: 12 });
+  expect(status).toBe("valid");
+  expect(reruns).toHaveLength(describeMeasured(shape, folder.log, baseline!).passes);
 });
 
-test("a risk of exactly 1 in 100 confirms a fix", async () => {
-  const { status, tally } = await play("p", { before: toFailures(1, 1) });
-  expect([status, tally.passed]).toEqual(["valid", 99]);
-});
-
-test("a frequent violation is measured in ten reruns of its own trial", async () => {
-  const rerun = (series: readonly Trial[]) => (nameTrials(series).includes("d") ? "l" : "p");
-  const { status, measured } = await play("", { rerun });
-  expect([status, measured]).toEqual(["invalid", { ...toFailures(10, 10), needs: ["partition"] }]);
-});
-
-test("earlier trials are repeated only if the violation needs them", async () => {
-  const rerun = (series: readonly Trial[]) => (/b.*d/.test(nameTrials(series)) ? "l" : "p");
-  const { measured } = await play("", { rerun });
-  expect([nameTrials(measured!.trials), measured!.hits, measured!.reruns]).toEqual(["bd", 10, 10]);
-});
-
-test("any violation counts, while shrinking and while measuring", async () => {
-  const { series, measured } = await play("lsssp");
-  expect(series).toHaveLength(1);
-  expect(measured).toMatchObject({
-    hits: 8,
-    reruns: 10,
-    symptoms: { "lost write": 2, "stale read": 6 },
-  });
-});
-
-test("a schedule is shrunk to the faults that matter, which may be none", async () => {
-  const nodes = fc.array(fc.constantFrom("n1", "n2", "n3"), { minLength: 1, maxLength: 20 });
-  const check = async (killed: string[], places: number[]): Promise<void> => {
-    const faults = killed.map((node, i) => `at ${i + 1}s kill ${node} for 100ms`).join("; ");
-    const trials = planReference({ simulate: true, nodes: 3, timeLimit: 30, faults }).written!;
-    const listIds = (series: readonly Trial[]) => listFaults(series).map(({ id }) => id);
-    const needed = listIds(trials).filter((_, i) => places.includes(i));
-    const rerun = (series: readonly Trial[]) =>
-      needed.every((id) => listIds(series).includes(id)) ? "l" : "p";
-
-    expect(listIds((await play("", { trials, rerun })).series)).toEqual(needed);
+test("a walk is shrunk to the steps that matter, although two of three reruns pass", () => {
+  const counts = new Map<string, number>();
+  const store: Store = ({ parts }) => {
+    counts.set(parts.join(), (counts.get(parts.join()) ?? 0) + 1);
+    const shows = parts.includes(2) && parts.includes(4) && counts.get(parts.join())! % 3 === 0;
+    return shows ? { signatures: [LOST] } : {};
   };
-  await fc.assert(fc.asyncProperty(nodes, fc.array(fc.nat(19), { maxLength: 3 }), check), {
-    numRuns: rounds(100),
-    examples: [[["n1", "n2"], []]],
-  });
+  const { smallest, baseline } = new DefectFolder(shapeWalk(6)).like(store);
+
+  expect([smallest, baseline!.parts]).toEqual([
+    [2, 4],
+    [2, 4],
+  ]);
 });
 
-test("a fix is confirmed only by reruns that count", async () => {
-  expect(await play("pm", { before: toFailures(10, 10, 10) })).toMatchObject({
-    status: "valid",
-    tally: { passed: 10, missed: 9 },
-    measured: null,
-  });
+test("a short walk that has failed only once tells the story, and a longer one is counted", () => {
+  let count = 0;
+  const store: Store = ({ parts }) =>
+    count++ === 0 || parts.length === 3 ? { signatures: [LOST] } : {};
+  const { smallest, baseline } = new DefectFolder(shapeWalk(3)).like(store);
+
+  expect(smallest).toEqual([2]);
+  expect(baseline).toMatchObject({ parts: [0, 1, 2], hits: 6, reruns: 6 });
 });
 
-test.each([
-  ["the frequency was never measured", "p", null],
-  ["the violation was too rare", "p", toFailures(1, 30)],
-  ["it was too rare, although fewer reruns miss now", "p", toFailures(1, 10, 10)],
-  ["a rerun has no verdict after enough have passed", "mppppppppppu", BEFORE],
-  ["no rerun reaches the situation", "m", BEFORE],
-  ["no rerun has the failover that each failed one had", "p", { ...BEFORE, needs: ["failover"] }],
-  ["no rerun has the effect that each failed one had", "P", { ...BEFORE, needs: ["pause"] }],
-  ["the store no longer starts", "u", BEFORE],
-  ["a single rerun has no verdict", `pppppppppu${"p".repeat(100)}`, BEFORE],
-  ["four of five reruns miss the situation", "mmmmp", BEFORE],
-  ["the reruns that showed it now miss the situation", "mpp", toFailures(5, 15)],
-  ["the reruns are interrupted", "ppppppppp!", BEFORE],
-])("no fix is confirmed if %s", async (_, letters, before) => {
-  expect(await play(letters, { before })).toMatchObject({ status: "unknown", gone: [] });
+test("another signature neither shrinks the walk nor counts as a hit", () => {
+  const store: Store = ({ parts }) => (parts.length === 3 ? { signatures: [LOST] } : STALE);
+
+  expect(new DefectFolder(shapeWalk(3)).like(store).smallest).toEqual([0, 1, 2]);
+  expect(new DefectFolder().like(spell("lsc")).baseline).toMatchObject({ hits: 6, reruns: 12 });
 });
 
-test("a rerun that misses the situation only delays the confirmation", async () => {
-  const { status, tally } = await play(`m${"p".repeat(100)}`, { before: BEFORE });
-  expect([status, tally.passed]).toEqual(["valid", 11]);
+test.each<[string, Store, string]>([
+  ["the defect shows once more", spell("pppppppppl"), "shown"],
+  ["the store crashes at once", spell("c"), "uncounted"],
+  ["it crashes where it used to lose a write", spell("cp"), "uncounted"],
+  ["it has no verdict where it used to lose a write", spell("up"), "uncounted"],
+  ["no rerun has the failover that each hit had", spell("m"), "unreached"],
+  ["hardly any has it", spell(`${"m".repeat(19)}p`), "unreached"],
+])("no fix is confirmed if %s", (_, store, kind) => {
+  const { isConfirmed, confirmation, isFinished } = measure().like(store, NEW);
+
+  expect([isConfirmed, confirmation!.obstacle?.kind, isFinished]).toEqual([false, kind, true]);
 });
 
-const ALONE = { trials: TRIALS.slice(-1) };
+test("no fix is confirmed without a baseline", () => {
+  const played = new DefectFolder().like(CORRECT, { forMs: 60_000 });
 
-test("a violation that shows in every tenth rerun is measured, and its fix confirmed", async () => {
-  const { measured: before } = await play("lppppppppp", ALONE);
-  expect(before).toMatchObject({ hits: 5, reruns: 50 });
-  expect((await play("p", { before })).status).toBe("valid");
+  expect(played).toMatchObject({ status: "unknown", baseline: null, isFinished: false });
 });
 
-test("a symptom is gone although another remains, and the next fix is measured against that", async () => {
-  const shown: RerunProgress[] = [];
-  const result = await play("ssp", {
-    before: toFailures(5, 30),
-    onProgress: (one) => shown.push(one),
-  });
+test("one rerun without a verdict only makes a confirmation longer", () => {
+  const usual = measure().like(CORRECT, NEW).reruns.length;
+  const { status, reruns } = measure().like(spell(`u${"p".repeat(99)}`), NEW);
 
-  expect(result).toMatchObject({ status: "invalid", gone: ["lost write"], tally: { counted: 43 } });
-  expect(result.measured!.symptoms).toEqual({ "stale read": 29 });
-  expect(shown.at(-1)).toMatchObject({
-    confirming: { symptom: "lost write", needed: 43 },
-    tally: { counted: 43 },
-    begun: 0,
-  });
-  expect(shown[0]).toMatchObject({ tally: { counted: 0 }, begun: 1 });
+  expect(status).toBe("valid");
+  expect(reruns.length).toBeGreaterThan(usual + 1);
 });
 
-test("a rerun that fails before it reaches the situation of a symptom is made up for", async () => {
-  const before = { ...toFailures(10, 10), needs: ["failover"] };
-  expect(await play(`s${"S".repeat(100)}`, { before })).toMatchObject({
-    gone: ["lost write"],
-    tally: { counted: 11, early: 1 },
-  });
+test("a fix is confirmed although another defect remains, and the verdict is still invalid", () => {
+  expect(measure().like(spell("sp"), NEW)).toMatchObject({ status: "invalid", isConfirmed: true });
+
+  // The reruns that a known crash cuts short are made up for.
+  const usual = measure(spell("lpc")).like(CORRECT, NEW).reruns.length;
+  const { isConfirmed, reruns } = measure(spell("lpc")).like(spell("ppc"), NEW);
+  expect([isConfirmed, reruns.filter(({ isWhole }) => isWhole).length]).toEqual([true, usual]);
+  expect(measure(spell("lpc")).like(spell("c"), NEW).isConfirmed).toBe(false);
 });
 
-test.each([
-  ["it shows once more", "sssssssssl", BEFORE],
-  ["it was too rare to say", "s", { ...BEFORE, symptoms: { "lost write": 1, "stale read": 6 } }],
-  ["the reruns are interrupted", "sssss!", BEFORE],
-  ["the reruns fail before they reach its situation", "s", { ...BEFORE, needs: ["failover"] }],
-  ["a rerun has no verdict", "ssu", BEFORE],
-])("a symptom is not called gone if %s", async (_, letters, before) => {
-  expect(await play(letters, { before })).toMatchObject({ status: "invalid", gone: [] });
+test("an attempt that makes things worse does not lower the bar", () => {
+  const folder = measure(spell("lppppp"));
+  const usual = measure(spell("lppppp")).like(CORRECT, NEW).reruns.length;
+
+  expect(folder.like(spell("l"), { code: "typo" })).toMatchObject({ baseline: { reruns: 36 } });
+  expect(folder.like(spell("l"), { setup: "STALE=1" })).toMatchObject({ baseline: { reruns: 36 } });
+  expect(folder.like(CORRECT, NEW).reruns).toHaveLength(usual);
 });
 
-test("an interruption erases no violation, and replaces no earlier frequency", async () => {
-  expect(await play("pl!", { before: BEFORE })).toMatchObject({
-    status: "invalid",
-    measured: null,
-  });
-  expect(await play("pl", { before: BEFORE, failFast: true })).toMatchObject({
-    status: "invalid",
-    tally: { failed: 1, passed: 1 },
-    measured: null,
-  });
+test("other code adds nothing to an incomplete baseline either, but the same code does", () => {
+  const folder = new DefectFolder();
+  const { baseline } = folder.like(spell("lpp"), { forMs: 8000 });
+  expect(baseline).toMatchObject({ isComplete: false });
+
+  expect(folder.like(spell("l"), { code: "typo" }).baseline).toEqual(baseline);
+  expect(folder.like(spell("lpp")).baseline).toMatchObject({ version: baseline!.version, hits: 6 });
 });
 
-test("an interrupted first measurement is kept, and its stopped reruns count as passes", async () => {
-  const { measured } = await play("lllllllll!", { trials: TRIALS.slice(-1), clusters: 3 });
-
-  // The first three have only looked for a smaller series.
-  expect(measured).toMatchObject({ hits: 6, reruns: 9 });
-});
-
-test("what every failed rerun went through is needed, and passes without it do not count", async () => {
-  const { measured } = await play("LPpLm", ALONE);
-  expect(measured).toMatchObject({
-    needs: ["partition", "failover"],
-    hits: 5,
-    reruns: 8,
-    missed: 5,
-  });
-});
-
-test("a situation is not needed if a single failed rerun did without it", async () => {
-  const { measured } = await play("LLlp", ALONE);
-  expect(measured).toMatchObject({ needs: ["partition"], reruns: 10, missed: 0 });
-});
-
-test("of the failed reruns, the one with the shortest story is shown", () => {
-  const fail = (steps: number, conclusion: number) => {
-    const text = { steps: Array(steps).fill(""), conclusion: Array(conclusion).fill("") };
-    return { result: "failed", summary: { findings: [{ text }] } } as unknown as Rerun;
+test("the same code on another machine gets a baseline of its own, unless it passes", () => {
+  const begin = (): DefectFolder => {
+    const folder = new DefectFolder();
+    folder.like(spell("lpp"), { forMs: 12_000 });
+    return folder;
   };
-  const [missed, unknown, untold] = (["missed", "unknown", "failed"] as const).map((result) => ({
-    result,
-    seen: [],
-  }));
-  const shortest = fail(5, 0);
+  const setup = "laptop";
 
-  expect(chooseShown([missed!, untold!, fail(4, 3), shortest, fail(6, 0)])).toBe(shortest);
-  expect(chooseShown([missed!, unknown!, untold!])).toBe(untold);
-  expect(chooseShown([missed!, unknown!])).toBe(unknown);
+  expect(begin().like(spell("l"), { setup }).baseline).toMatchObject({ hits: 6, reruns: 6 });
+  expect(begin().like(CORRECT, { setup }).status).toBe("valid");
+});
+
+test("a version that has shown the defect is not confirmed by trying again", () => {
+  const folder = measure();
+  expect(folder.like(spell("l"), NEW).status).toBe("invalid");
+
+  const again = folder.like(CORRECT, NEW);
+  expect([again.status, again.confirmation!.obstacle]).toEqual(["unknown", { kind: "unchanged" }]);
+  expect(folder.like(CORRECT, { code: "newer" }).status).toBe("valid");
+});
+
+test("a confirmation that runs out of time goes on, unless the store has changed meanwhile", () => {
+  const usual = measure().like(CORRECT, NEW).reruns.length;
+  const countPassesAfterStop = (code: string): number => {
+    const folder = measure();
+    const first = folder.like(CORRECT, { ...NEW, forMs: 10_000 });
+    expect([first.status, first.isFinished]).toEqual(["unknown", false]);
+
+    const all = [...first.reruns, ...folder.like(CORRECT, { code }).reruns];
+    return all.filter(({ result }) => result === "passed").length;
+  };
+
+  expect(countPassesAfterStop("new")).toBe(usual);
+  expect(countPassesAfterStop("newer")).toBeGreaterThan(usual);
+});
+
+test("reruns that are stopped count as passes in a baseline, and as nothing in a confirmation", () => {
+  const { baseline, reruns } = new DefectFolder().like(spell("l"), { forMs: 2200, clusters: 3 });
+  const { failed, stopped } = countBy(
+    reruns.filter(({ kind }) => kind === "count"),
+    ({ result }) => result,
+  );
+
+  expect(stopped).toBeGreaterThan(0);
+  expect(baseline).toMatchObject({ hits: failed, reruns: failed + stopped });
+});
+
+test("a rerun that still waits for the store when the time is over is a doubt", () => {
+  const hangsOnce = (): Store => {
+    let count = 0;
+    return () => ({ isParked: count++ === 0 });
+  };
+  const { reruns, isConfirmed } = measure().like(hangsOnce(), { ...NEW, clusters: 2 });
+
+  expect(reruns.filter(({ result }) => result === "unknown")).toHaveLength(1);
+  expect(isConfirmed).toBe(false);
+});
+
+const FULL = shapeWalk(3, { hasSlowCopy: () => true, hasPowerWalk: true });
+
+test.each(["slow", "found", "power"])(
+  "a change that fails only in the %s walk is no fix",
+  (only) => {
+    const store: Store = ({ kind }) => (kind === only ? { signatures: [LOST] } : {});
+
+    expect(measure(spell("lp"), FULL).like(store, NEW)).toMatchObject({ status: "invalid" });
+  },
+);
+
+test("a confirmation has the walk as it was found, and the gate's power failure, in each turn", () => {
+  const { reruns, status, baseline } = measure(spell("lp"), FULL).like(CORRECT, NEW);
+  const listTurns = (wanted: string) =>
+    reruns.flatMap(({ kind, turn }) => (kind === wanted ? turn : []));
+
+  expect([status, listTurns("found"), listTurns("power")]).toEqual(["valid", [0, 1, 2], [0, 1, 2]]);
+  expect(listTurns("slow")).toHaveLength(countPassesAgainstLuck(baseline!));
+  expect(new Set(listTurns("count")).size).toBe(3);
+});
+
+test("a slow copy in which nobody takes over confirms nothing", () => {
+  const store: Store = ({ kind }) => (kind === "slow" ? { hasStalled: true } : {});
+  const { confirmation } = measure(spell("lp"), FULL).like(store, NEW);
+
+  expect(confirmation!.obstacle).toMatchObject({ example: { because: /no node took over/ } });
+});
+
+test("a defect that shows only in new clusters is looked for only in those", () => {
+  const folder = measure(({ age }) => (age === 0 ? { signatures: [LOST] } : {}));
+
+  expect(folder.like(CORRECT, NEW).reruns.filter(({ age }) => age > 0)).toEqual([]);
+  expect(
+    measure()
+      .like(CORRECT, NEW)
+      .reruns.filter(({ age }) => age > 0),
+  ).not.toEqual([]);
+});
+
+test("a defect that only the final check finds gets a cluster for each rerun", () => {
+  const store: Store = ({ parts }) =>
+    parts.includes(0) ? { signatures: [LOST], isLate: true } : {};
+  const { baseline } = new DefectFolder(shapeWalk(3)).like(store);
+
+  expect(baseline).toMatchObject({ parts: [0], hits: 6, reruns: 6, rerunsPerCluster: 1 });
+});
+
+test("reruns that have no verdict are given up", () => {
+  const { reruns, isFinished } = new DefectFolder().like(spell("u"));
+
+  expect([reruns.length, isFinished]).toEqual([10, true]);
+});
+
+test("a confirmation is expected to take the time of its reruns, divided among the clusters", () => {
+  const shape = shapeWalk(1);
+  const folder = measure(spell("lp"), shape);
+  const { baseline } = folder.like(spell("l"), NEW);
+  const reruns = folder.log.reruns.map((one) => ({ ...one, clusters: 4, overheadMs: 2000 }));
+  const { passes, confirmMs } = describeMeasured(shape, { ...folder.log, reruns }, baseline!);
+
+  // A rerun takes 1 s, and every other one also 2 s for its cluster. The first and the last run alone.
+  expect(baseline!.rerunsPerCluster).toBe(2);
+  expect(confirmMs).toBe((passes * 2000) / 4 + 3000);
+});
+
+test("a measurement is the same whether or not it is stopped in between", () => {
+  const property = fc.property(fc.integer({ min: 1000, max: 30_000 }), (forMs) => {
+    const folder = new DefectFolder(shapeWalk(3));
+    const store: Store = ({ parts }) => (parts.includes(1) ? { signatures: [LOST] } : {});
+    let played = folder.like(store, { forMs });
+    while (!played.isFinished) played = folder.like(store, { forMs: forMs + 1000 });
+
+    expect(played.baseline).toMatchObject({ parts: [1], hits: 6 });
+    expect(folder.log.versions).toHaveLength(1);
+  });
+  fc.assert(property, { numRuns: rounds(100), examples: [[1000], [4000]] });
+});
+
+test("a rare defect is measured, and its fix is confirmed, on many clusters at once", () => {
+  const folder = new DefectFolder(shapeWalk(4));
+  folder.like(loseWrites(0.1), { clusters: 6 });
+
+  expect(folder.like(CORRECT, { ...NEW, clusters: 6 }).status).toBe("valid");
 });
 
 test("a fix may refuse the requests during a takeover, and prevent the conflicts that are the defect", () => {
@@ -227,43 +338,4 @@ test("a split brain needs a takeover if the first run had one, even if no failed
     listNeeds([{ seen: [] }, { seen: ["conflict"] }], first, { expectedChecks: ["linearizable"] });
 
   expect([list(["failover"]), list([])]).toEqual([["failover"], []]);
-});
-
-test.each<[string, string, Scenario, string]>([
-  ["one trial never shows it", "p", ALONE, "unknown after 20"],
-  ["one trial always shows it", "l", ALONE, "invalid after 10"],
-  ["two trials never show it", "p", { trials: TRIALS.slice(-2) }, "unknown after 40"],
-  ["it shows only twice", `ll${"p".repeat(99)}`, ALONE, "invalid after 66"],
-  ["it was too rare", "p", { before: toFailures(1, 10) }, "unknown after 66"],
-  ["it is gone", "p", { before: BEFORE, failFast: true }, "valid after 10"],
-  ["every rerun misses", "m", {}, "unknown after 10"],
-  ["every other rerun misses", "pm", { before: BEFORE }, "unknown after 199"],
-  ["no rerun has a verdict", "u", {}, "unknown after 10"],
-  ["every other rerun has no verdict", "pu", { before: BEFORE }, "unknown after 10"],
-  ["any violation is enough", "ps", { before: BEFORE, failFast: true }, "invalid after 2"],
-  ["the search is interrupted", "pp!", {}, "unknown after 2"],
-])("the reruns end in time if %s", async (_, letters, scenario, expected) => {
-  const { status, tally } = await play(letters, scenario);
-  expect(`${status} after ${tally.all}`).toBe(expected);
-});
-
-test("a whole measurement replaces the earlier frequency", async () => {
-  expect((await play("l", { before: BEFORE })).measured).toMatchObject({ hits: 10, reruns: 10 });
-});
-
-test("reruns that continue from their records end as if they had not been stopped", async () => {
-  const letters = fc.stringMatching(/^[lspppm]{1,9}$/);
-  const check = async (text: string, share: number): Promise<void> => {
-    const records: RerunRecord[] = [];
-    const whole = await play(text, { onRecord: (record) => records.push(record) });
-
-    const count = Math.floor(share * records.length);
-    const earlier = JSON.parse(JSON.stringify(records.slice(0, count))) as RerunRecord[];
-    const rest = text.slice(count % text.length) + text.slice(0, count % text.length);
-    const continued = await play(rest, { earlier });
-    expect(continued).toMatchObject(pick(whole, ["status", "series", "tally", "measured"]));
-  };
-  await fc.assert(fc.asyncProperty(letters, fc.constantFrom(0.1, 0.4, 0.7, 0.9), check), {
-    numRuns: rounds(300),
-  });
 });

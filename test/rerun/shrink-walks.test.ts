@@ -1,15 +1,32 @@
-/** Shrinks walks whose reruns fail only now and then, on many clusters at once. */
+/** Which smaller series are proposed, and what a rerun of them does. */
 
+import { range } from "es-toolkit";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { draw } from "../../checker/base/random.js";
+import type { Operation } from "../../checker/history/operation.js";
 import { listFaults, type Trial } from "../../src/core/trial.js";
-import { addSlowWalks } from "../../src/plan/walk.js";
-import { formatStep, formatWalk } from "../../src/plan/walk-text.js";
-import type { RerunProgress } from "../../src/rerun/reruns.js";
-import { proposeLikely, type Series } from "../../src/rerun/shrink.js";
+import { readTrials } from "../../src/directory/run-directory.js";
+import { runResolvedTest } from "../../src/harness/run-test.js";
+import { inspectRun } from "../../src/library/run.js";
+import { wait } from "../../src/plan/cast.js";
+import { addSlowWalks } from "../../src/plan/repeat-walk.js";
+import { formatStep } from "../../src/plan/walk-text.js";
+import type { Parts } from "../../src/rerun/reruns.js";
+import {
+  keepParts,
+  listParts,
+  proposeLikely,
+  proposeSmaller,
+  type Series,
+} from "../../src/rerun/shrink.js";
+import { freshDir } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
 import { longTest } from "../support/long-tests.js";
-import { PLANNED, play } from "./play-reruns.js";
+import { rounds } from "../support/rounds.js";
+import { DefectFolder, LOST, shapeWalk } from "./play-reruns.js";
+
+const OPTIONS = { simulate: true, mode: "raft", nodes: 3 };
+const PLANNED = planReference(OPTIONS);
 
 const STEPS = [
   "n3 paused, until read at n1 n2",
@@ -21,59 +38,70 @@ const STEPS = [
 ];
 
 const planWalk = (steps: readonly string[]): Series =>
-  planReference({
-    simulate: true,
-    nodes: 3,
-    faults: ["walk with waits of 1000ms", ...steps].join(";"),
-  }).written!;
+  planReference({ ...OPTIONS, faults: ["walk with waits of 1000ms", ...steps].join(";") }).written!;
 const listSteps = (series: Series) => series[0]!.walk!.steps.map(formatStep);
-const hasDefect = (series: Series): boolean =>
-  /n1 cut off[^;]*to it.*n2 killed/.test(listSteps(series).join(";"));
 
-const WALK = { trials: planWalk(STEPS), clusters: 8 };
-
-/** A walk with the defect fails in every second of its reruns. */
-function failSometimes(isBroken = hasDefect) {
-  const counts = new Map<string, number>();
-  return (series: Series): string => {
-    const key = listSteps(series).join();
-    counts.set(key, (counts.get(key) ?? 0) + 1);
-    return counts.get(key)! % 2 === 0 && isBroken(series) ? "l" : "p";
-  };
+/** The smallest series that the reruns find, if each rerun that `hasDefect` shows it. */
+function shrink(series: Series, hasDefect: (kept: Series) => boolean): Series {
+  const shape = shapeWalk(listParts(series).length, {
+    likely: proposeLikely(series, []),
+    proposeSmaller: (parts) => proposeSmaller(series, parts),
+  });
+  const keep = (parts: Parts): Series => keepParts(series, parts, PLANNED);
+  const { smallest } = new DefectFolder(shape).like(({ parts }) =>
+    hasDefect(keep(parts)) ? { signatures: [LOST] } : {},
+  );
+  return keep(smallest!);
 }
 
-test("a walk keeps only the steps and requests that it needs, although half of its reruns pass", async () => {
-  const { series } = await play("", { ...WALK, rerun: failSometimes() });
+test("a walk keeps only the steps that it needs", () => {
+  const hasDefect = (kept: Series): boolean => /n1 cut off.*n2 killed/.test(listSteps(kept).join());
 
-  expect(listSteps(series)).toEqual([
-    "n1 cut off, 1 write to it, until write at n2 n3",
-    "n2 killed, until read at n1 n3",
-  ]);
+  expect(listSteps(shrink(planWalk(STEPS), hasDefect))).toEqual([STEPS[2], STEPS[4]]);
 });
 
-test("a walk whose violation needs no fault is shrunk to none", async () => {
-  const { series } = await play("", { ...WALK, rerun: failSometimes(() => true) });
+test("a walk whose defect needs no fault is shrunk to none", () => {
+  const series = shrink(planWalk(STEPS), () => true);
 
   expect([listSteps(series).length, listFaults(series)]).toEqual([1, []]);
 });
 
-test("if the shortest walk is rare, the whole one confirms the fix, with no more reruns than it needs", async () => {
-  let count = 0;
-  const rerun = (series: Series): string =>
-    count++ === 0 || listSteps(series).join() === STEPS.join() ? "l" : "p";
-  const { measured: before } = await play("", { ...WALK, clusters: 1, rerun });
-  expect(formatWalk(before!.trials[0]!.walk!).slice(1)).toEqual([...STEPS, "again for each node"]);
+test("earlier trials are repeated only if the defect needs them", () => {
+  const trials = "abcdefg"
+    .split("")
+    .map((name): Trial => ({ name, purpose: "named", actions: [wait(9)] }));
+  const join = (series: Series): string => series.map(({ name }) => name).join("");
 
-  const shown: RerunProgress[] = [];
-  const { status } = await play("p", { ...WALK, before, onProgress: (one) => shown.push(one) });
-  expect(status).toBe("valid");
-  expect(shown.at(-1)).toMatchObject({ confirming: { needed: 10 }, tally: { all: 10 } });
+  const shorten = (needed: RegExp): string =>
+    join(shrink(trials, (kept) => needed.test(join(kept))));
+
+  expect([/g/, /d.*g/, /b/].map(shorten)).toEqual(["g", "dg", "b"]);
 });
 
-test("an interrupted search saves no rate, and has the walk that has failed", async () => {
-  const { status, measured, series } = await play("l!", WALK);
+test("a schedule is shrunk to the faults that matter, which may be none", () => {
+  const nodes = fc.array(fc.constantFrom("n1", "n2", "n3"), { minLength: 1, maxLength: 20 });
+  const check = (killed: string[], places: number[]): void => {
+    const faults = killed.map((node, i) => `at ${i + 1}s kill ${node} for 100ms`).join("; ");
+    const trials = planReference({ ...OPTIONS, timeLimit: 30, faults }).written!;
+    const listIds = (series: Series) => listFaults(series).map(({ id }) => id);
+    const needed = listIds(trials).filter((_, i) => places.includes(i));
 
-  expect([status, measured, listSteps(series)]).toEqual(["invalid", null, STEPS.slice(0, 1)]);
+    const smallest = shrink(trials, (kept) => needed.every((id) => listIds(kept).includes(id)));
+    expect(listIds(smallest)).toEqual(needed);
+  };
+  fc.assert(fc.property(nodes, fc.array(fc.nat(19), { maxLength: 3 }), check), {
+    numRuns: rounds(100),
+    examples: [[["n1", "n2"], []]],
+  });
+});
+
+test("the steps that end at the counterexample are tried first, and the whole walk last", () => {
+  const walk = planWalk(STEPS);
+  const { id } = listFaults(walk).find(({ fault }) => fault.f === "kill" && fault.who[0] === "n2")!;
+  const proposals = proposeLikely(walk, [id]);
+
+  expect(proposals.slice(0, 3)).toEqual([[2], [1, 2], [0, 1, 2]]);
+  expect(proposals.at(-1)).toEqual(range(STEPS.length));
 });
 
 test("a slow copy of a walk waits for the takeover, and then for its answers, before its faults end", () => {
@@ -95,35 +123,38 @@ test("a slow copy does not wait for a minority to take over, since a correct one
   expect(waits).toEqual(["await-answers"]);
 });
 
-test("the steps around the counterexample are tried first", () => {
-  expect(proposeLikely(WALK.trials, PLANNED, ["f2"]).map(listSteps).slice(0, 2)).toEqual([
-    STEPS.slice(0, 4),
-    STEPS.slice(0, 2),
-  ]);
-});
+/** Runs a walk. Resolves with the trial as it was recorded, and its writes, with keys numbered as they appear. */
+async function runWalk(written: Series, seed: number) {
+  const resolved = {
+    ...planReference({ ...OPTIONS, set: { "workload.deleteRate": "0.1" } }, seed),
+    written,
+  };
+  const { dir } = await runResolvedTest(resolved, { out: freshDir() });
+  const { history } = await inspectRun(dir);
+  const read = readTrials(dir, resolved.test);
 
-test("a rare failure is looked for around its counterexample, until it has shown again", async () => {
-  const tried: string[] = [];
-  const rerun = (series: Series): string =>
-    tried.push(listSteps(series).join()) === 15 ? "l" : "p";
-  await play("", { ...WALK, clusters: 1, lastFaults: ["f2"], rerun });
-
-  const likely = [STEPS.slice(0, 2), STEPS.slice(0, 4), STEPS].map((steps) => steps.join());
-  expect(new Set(tried.slice(0, 15))).toEqual(new Set(likely));
-});
+  const end = history.run!.find(({ f }) => f === "reverted")!.index;
+  const writes = history.operations.filter((op) => op.f !== "read" && op.invoked < end);
+  const keys = [...new Set(writes.map(({ key }) => key))];
+  const describe = ({ f, key, value }: Operation): string =>
+    `${value === null ? "delete" : f} ${keys.indexOf(key)}`;
+  return { recorded: read.ok ? read.value : [], writes: writes.map(describe) };
+}
 
 longTest(
-  "the choice of the luckiest walk does not make an unchanged store look fixed",
+  "a rerun sends the requests that the walk has sent, although its seed would draw others",
   async () => {
-    let count = 0;
-    const rerun = (): string => (draw(1, count++, "rerun") < 0.15 ? "l" : "p");
-    const scenario = { ...WALK, trials: planWalk(STEPS.slice(0, 1)), rerun };
+    const walk = planWalk(range(30).map(() => "n1 up, until write at n2 n3"));
+    const first = await runWalk(walk, 1);
+    expect(first.writes.join()).toMatch(/cas.*cas/);
 
-    const statuses: string[] = [];
-    for (let i = 0; i < 300; i++) {
-      const { measured: before } = await play("", scenario);
-      statuses.push((await play("", { ...scenario, before })).status);
-    }
-    expect(statuses.filter((status) => status === "valid").length).toBeLessThanOrEqual(3);
+    const rerun = keepParts(first.recorded, range(30), PLANNED, 1);
+    expect((await runWalk(rerun, 2)).writes).toEqual(first.writes);
+    expect((await runWalk(walk, 2)).writes).not.toEqual(first.writes);
+
+    // A step that is left on its own still has its compare-and-set, on the key that there is.
+    const step = first.writes.findLastIndex((write) => write.startsWith("cas")) - 2;
+    const alone = await runWalk(keepParts(first.recorded, [step], PLANNED), 2);
+    expect(alone.writes.at(-1)).toBe("cas 0");
   },
 );

@@ -8,7 +8,6 @@ import { describeReached } from "../../checker/run/situations.js";
 import { formatSummary } from "../../src/cli/summary.js";
 import type { Trial } from "../../src/core/trial.js";
 import { DefiniteError } from "../../src/database/database-client.js";
-import { summarizeDefect } from "../../src/diagnosis/defect-summary.js";
 import { findReached } from "../../src/diagnosis/outline.js";
 import type { GivenOptions } from "../../src/option.js";
 import { inject, REVERT_ALL, wait } from "../../src/plan/cast.js";
@@ -115,7 +114,7 @@ async function testStore(fails: (moment: Moment) => boolean, given: Circumstance
   return {
     ...verdict,
     failed: failed.map(({ checker }) => checker),
-    defects: violations.map((one) => summarizeDefect(one).name),
+    defects: violations.map(({ violation }) => violation.pattern),
     summary: formatSummary(run, { colour: false, columns: 100 }),
     notes,
     parkedAt,

@@ -1,6 +1,5 @@
 /** How a search tells the findings of several clusters. */
 
-import { relative } from "node:path";
 import { expect, test } from "vitest";
 import { formatTestResult } from "../../src/cli/ci-text.js";
 import { diagnose } from "../../src/diagnosis/violations.js";
@@ -20,25 +19,26 @@ function summarize({ history, verdict }: Pick<ReturnType<typeof validRun>, "hist
 const wrong = { ...summarize(failedWalk()), workload: "unique-register" };
 const [finding] = wrong.findings;
 
-/** All its answers were right, and its story is the shorter one. */
-const crashed: RunSummary = {
+/** A run whose answers were all right, with a failure of another signature. */
+const failOtherwise = (signature: string, title: string, steps = ["1. n1 exits."]): RunSummary => ({
   ...summarize(validRun()),
+  command: `npx kvtest run --like ${signature}-${steps.length}`,
   workload: "register",
   proven: "invalid",
   logged: 'n1 logged "panic".',
+  trials: 5,
   findings: [
     {
       ...finding!,
-      name: "crash",
-      violation: { ...finding!.violation, checker: "survived", title: "a node crashed" },
-      text: { steps: ["1. n1 exits."], conclusion: [], newLines: [] },
+      violation: { ...finding!.violation, checker: "survived", signature, title },
+      text: { steps, conclusion: [], hasExcerpt: true },
     },
   ],
-};
+});
+const crashed = failOtherwise("crash-01", "a node crashed");
 
-const clusters = [crashed, wrong].map(
-  (summary) => ({ status: "invalid", because: "", summary }) as const,
-);
+const toCluster = (summary: RunSummary) => ({ status: "invalid", because: "", summary }) as const;
+const clusters = [wrong, crashed].map(toCluster);
 
 function tell(failed: typeof clusters): string {
   const { attempts, ...result } = describeFailure("");
@@ -47,18 +47,63 @@ function tell(failed: typeof clusters): string {
   return formatTestResult({ ...result, outcome: "fail", attempts: [attempt] }, style);
 }
 
-test("a wrong answer is told before a crash, whose report is named", () => {
-  const text = tell(clusters);
+test("each defect has its story and its line, the most harmful first", () => {
+  const lines = tell(clusters).split("\n");
 
-  expect(text).toContain("<- expected");
-  expect(text.split("\n").filter((line) => line.startsWith("  also"))).toEqual([
-    `  also       a node crashed: ${relative(".", crashed.dir!)}/report.html`,
+  expect(lines.filter((line) => /^[A-Z]\. |<- expected|exits|^ {2}reproduce/.test(line))).toEqual([
+    "A. A node crashed",
+    "  1. n1 exits.",
+    "  reproduce  npx kvtest run --like crash-01-1",
+    "B. Reads returned old values",
+    expect.stringContaining("<- expected"),
+    `  reproduce  ${wrong.command}`,
   ]);
 });
 
-test("a logged failure gets a line of its own, unless the story is that of the crash", () => {
-  expect(tell(clusters)).toContain('n1 logged "panic".');
-  expect(tell(clusters.slice(0, 1))).not.toContain('n1 logged "panic".');
+test("failures with one signature are one defect, with the shortest story and the line of the first", () => {
+  const long = failOtherwise("crash-01", "a node crashed", ["1. n2 killed.", "2. n1 exits."]);
+  const all = [long, crashed, wrong].map(toCluster);
+
+  expect(joinClusters(all, all).defects[0]).toEqual({
+    name: "crash-01",
+    title: "a node crashed",
+    count: 2,
+    trials: 10 + wrong.trials,
+    story: ["1. n1 exits.", ""],
+    dir: crashed.dir,
+    command: long.command,
+    baseline: null,
+  });
+});
+
+test("reruns give stories and further defects, but add to no count", () => {
+  const long = [toCluster(failOtherwise("crash-01", "a node crashed", ["1.", "2."]))];
+  const reruns = { clusters, baselines: new Map() };
+  const { defects } = joinClusters(long, long, reruns);
+
+  expect(defects).toMatchObject([
+    { name: "crash-01", count: 1, trials: 5, dir: crashed.dir },
+    { name: "wrong-answers", count: 0, dir: wrong.dir },
+  ]);
+});
+
+test("of more than three defects, the rest get one line each", () => {
+  const all = ["01", "02", "03", "04", "05"].map((id) =>
+    toCluster(failOtherwise(`crash-${id}`, "a node crashed")),
+  );
+  const text = tell(all);
+
+  expect(text.match(/n1 exits/g)).toHaveLength(3);
+  expect(text).toContain(
+    "\nD. A node crashed (crash-04, in 1 of 25 trials): npx kvtest run --like crash-04-1\nE. ",
+  );
+});
+
+test("a logged failure gets a line of its own, unless a story is that of the crash", () => {
+  const logging = [toCluster({ ...wrong, logged: 'n1 logged "panic".' })];
+
+  expect(tell(logging)).toContain('n1 logged "panic".');
+  expect(tell(clusters)).not.toContain('n1 logged "panic".');
 });
 
 test("two workloads of registers have one answer to each question, which is the worse", () => {

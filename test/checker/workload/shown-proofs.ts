@@ -4,8 +4,8 @@ import { expect } from "vitest";
 import type { History, Operation } from "../../../checker/history/operation.js";
 import { judgeHistory } from "../../../checker/judge.js";
 import { type CheckableWorkload, checkerForWorkload } from "../../../checker/workload/workload.js";
-import { formatFindings } from "../../../src/diagnosis/diagnosis-text.js";
 import { diagnose } from "../../../src/diagnosis/violations.js";
+import { tellFirst } from "../../diagnosis/first-story.js";
 
 /**
  * Asserts that `isAllowed` rejects the counterexample of an invalid history.
@@ -26,6 +26,6 @@ export function expectCompleteProof(
   const shown = violations[0]!.violation.operations;
   const hide = (op: Operation): Operation =>
     op.type !== "ok" || shown.includes(op.invoked) ? op : { ...op, type: "info", result: null };
-  const text = formatFindings(violations, 100).join("\n");
+  const text = tellFirst(violations, 100).join("\n");
   expect(isAllowed({ ...history, operations: history.operations.map(hide) }), text).toBe(false);
 }

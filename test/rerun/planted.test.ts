@@ -1,14 +1,12 @@
 /** Shrinks the trials of a planted bug. They are simulated, so that the result is deterministic. */
 
-import { readdirSync } from "node:fs";
-import { basename } from "node:path";
 import { expect, test } from "vitest";
 import { createPlan } from "../../src/config/choose-plan.js";
 import { isWalk } from "../../src/core/trial.js";
+import { requireValue } from "../../src/core/usage-error.js";
 import { readConfig } from "../../src/directory/run-directory.js";
 import { runResolvedTest } from "../../src/harness/run-test.js";
-import { repeatViolation } from "../../src/rerun/repeat-violation.js";
-import { measureSeries } from "../../src/rerun/shrink.js";
+import { rerunDefect } from "../../src/rerun/rerun-defect.js";
 import { freshDir } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
 
@@ -30,23 +28,24 @@ test("walks shrink to a few steps, which show the bug and which the correct stor
   expect(new Set(proof)).toEqual(new Set(violations[0]!.violation.operations));
 
   const out = freshDir();
-  const { series, shown } = await repeatViolation({
+  const { verdict, defect, target, firstHit } = await rerunDefect({
     dir,
     resolved,
-    out,
+    out: { all: out, clusters: out },
+    forMs: Infinity,
     jobs: 1,
     failFast: false,
     signal: new AbortController().signal,
     warning: expect.unreachable,
   });
-  expect(measureSeries(series).steps).toBeLessThanOrEqual(2);
+  expect(verdict.smallest!.length).toBeLessThanOrEqual(2);
+  expect(defect).toMatchObject({ name: "wrong-answers", baseline: { isComplete: true } });
 
-  // Only the rerun that tells the story keeps its folder. Each cluster has had the next seed.
-  const id = basename(shown!.summary!.dir!);
-  const seed = broken.test.seed + Number(id) - 1;
-  expect(readdirSync(out).filter((name) => name !== "latest")).toEqual([id]);
-  expect(readConfig(shown!.summary!.dir!)).toMatchObject({ value: { seed } });
+  // Each cluster has a seed of its own.
+  const shown = requireValue(readConfig(defect.dir!), "");
+  expect(shown.seed).not.toBe(broken.test.seed);
 
-  const correct = { ...planReference(options, seed), written: series };
+  const written = target.buildTrials(firstHit!, firstHit!.turn);
+  const correct = { ...planReference(options, shown.seed), written };
   expect((await runResolvedTest(correct, { out: null })).verdict.status).toBe("valid");
 });

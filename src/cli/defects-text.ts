@@ -1,0 +1,67 @@
+/** Formats the defects of a failure, in the same way for `run`, `ci`, `campaign` and `--like`. */
+
+import { join, relative } from "node:path";
+import { type Defect, describeBaseline, describeCount, labelDefect } from "../diagnosis/defects.js";
+import { capitalize, escapeInvisible } from "../diagnosis/format.js";
+import { RUN_FILES } from "../directory/files.js";
+
+/** So many defects get their stories. Each further one gets a line. */
+const STORIES_MAX = 3;
+
+/**
+ * Formats each defect with its story and the line that reruns it. A single one needs no heading,
+ * because the headline has its title.
+ *
+ * @param shared lines about all of them, such as the answers of the test. They follow the stories.
+ */
+export function formatDefects(
+  defects: readonly Defect[],
+  shared: readonly string[],
+): readonly string[] {
+  const [only] = defects;
+  if (only && defects.length === 1) {
+    return ["", ...indent(formatStory(only)), ...shared, ...formatFields(only)];
+  }
+
+  const told = defects
+    .slice(0, STORIES_MAX)
+    .flatMap((defect, place) => [
+      "",
+      formatHeading(defect, place),
+      ...indent(formatStory(defect).filter((line) => line !== "")),
+      ...formatFields(defect),
+    ]);
+  const listed = defects
+    .map(
+      (defect, place) =>
+        `${formatHeading(defect, place)} (${describeCount(defect)}): ${escapeInvisible(defect.command)}`,
+    )
+    .slice(STORIES_MAX);
+  return [...told, ...(listed.length > 0 ? ["", ...listed] : []), "", ...shared];
+}
+
+const formatHeading = ({ title }: Defect, place: number): string =>
+  `${labelDefect(place)}. ${escapeInvisible(capitalize(title))}`;
+
+/** A story may come from a file that anyone could have written. */
+const formatStory = ({ story, baseline }: Defect): readonly string[] => [
+  ...story.map((line) => line.replaceAll(/\p{Cc}/gu, "")),
+  ...(baseline ? [describeBaseline(baseline), ""] : []),
+];
+
+/** Paths and commands are not wrapped, so that they can be copied. */
+function formatFields(defect: Defect): readonly string[] {
+  const { dir, command } = defect;
+  const report = dir === null ? null : relative(".", join(dir, RUN_FILES.report));
+  return [
+    `  defect     ${describeCount(defect)}`,
+    ...(report === null ? [] : [`  report     ${escapeInvisible(report)}`]),
+    `  reproduce  ${escapeInvisible(command)}`,
+  ];
+}
+
+export const indent = (lines: readonly string[]): readonly string[] =>
+  lines.map((line) => line && `  ${line}`);
+
+export const NOT_MEASURED =
+  "Before you change the store, run the line to reproduce it. That shortens the story, and measures how often it fails.";

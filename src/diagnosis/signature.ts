@@ -1,0 +1,58 @@
+/**
+ * Signatures, by which failures are grouped into defects. Pure.
+ *
+ * A signature is coarse, because one bug has many symptoms. It is fine enough that fixing one bug cannot
+ * pass for fixing another. Hypothesis does the same with the origin of an exception. One bug may still
+ * get two signatures, so the output never claims that two defects are different bugs.
+ */
+
+import { draw } from "../../checker/base/random.js";
+import type { Finding } from "../../checker/finding.js";
+
+const WRONG_ANSWERS = "wrong-answers";
+
+/** The signature of each pattern, the most harmful first. All other patterns are wrong answers too. */
+const SIGNATURES = new Map<string, string>([
+  ["changed data", "changed-data"],
+  ["value never written", "changed-data"],
+  ["garbage read", "changed-data"],
+  ["harmful data", "harmful-data"],
+  ["lost write", "lost-writes"],
+  ["lost append", "lost-writes"],
+  ["missing initial value", "lost-writes"],
+  ["diverged replicas", "diverged-replicas"],
+  ["crash", "crash"],
+  ["no restart", "no-restart"],
+  ["logged failure", "logged-failure"],
+  ["no service", "hang"],
+  ["stale read", WRONG_ANSWERS],
+  ["too many failures", "failed-requests"],
+]);
+
+/** The patterns whose `variant` is the form of an error line. */
+const WITH_ERROR_LINE = ["crash", "no restart", "logged failure"];
+
+/** A limit is about a whole run, so no rerun of a few trials can show that it is missed. */
+export const MISSED_LIMIT = "missed-limit";
+
+/** Matches every signature. None can be a path. */
+export const SIGNATURE_FORM = /^[a-z]+(-[a-z\d]+)*$/;
+
+/**
+ * The signature of a symptom, which is also the short name of its defect, such as "lost-writes". That
+ * of a crash ends with a digest of its error line, as in "crash-3fa2c1".
+ */
+export function nameSignature({ pattern, variant }: Pick<Finding, "pattern" | "variant">): string {
+  const name = SIGNATURES.get(pattern) ?? WRONG_ANSWERS;
+  if (variant === undefined || !WITH_ERROR_LINE.includes(pattern)) return name;
+
+  const digest = Math.floor(draw(0, 0, variant) * 16 ** 6);
+  return `${name}-${digest.toString(16).padStart(6, "0")}`;
+}
+
+/** Sorts signatures, the most harmful first. Those of equal harm keep their order. */
+export function sortByHarm(signatures: readonly string[]): readonly string[] {
+  const names = [...SIGNATURES.values(), MISSED_LIMIT];
+  const rank = (signature: string): number => names.findIndex((name) => signature.startsWith(name));
+  return signatures.toSorted((a, b) => rank(a) - rank(b));
+}

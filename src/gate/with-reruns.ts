@@ -1,0 +1,82 @@
+/**
+ * Gives the reruns of each defect a share of a gate's time, so that a gate that has failed usually ends
+ * with short stories and their baselines. Pure.
+ */
+
+import { minBy, sumBy } from "es-toolkit";
+import {
+  createRerunPolicy,
+  isOfReruns,
+  isRerun,
+  nameRerunShare,
+  type RerunPlan,
+} from "../rerun/policy.js";
+import { findTrialTime, type Job, type Scheduler, type SearchState } from "../search/policy.js";
+import { type JobLabel, listTrialRecords } from "../search/records.js";
+import { isNeeded, TRIAL_MIN_MS, USUAL_TRIAL_MS } from "./next-job.js";
+
+/**
+ * From the first failure on, the search for further defects and the reruns of each known one get equal
+ * shares of the clusters' time. What one of them does not want goes to the others.
+ *
+ * @param listPlans gives the reruns of the defects that are known so far
+ */
+export const addReruns = (search: Scheduler, listPlans: () => readonly RerunPlan[]): Scheduler => ({
+  next(state) {
+    const { asking } = state;
+    const plans = extendTime(listPlans(), state).filter(
+      ({ forMs }) => findTrialTime(state, forMs) >= TRIAL_MIN_MS,
+    );
+    const offers = [
+      { job: search.next(leaveOutReruns(state)), isOwn: (label: JobLabel) => !isRerun(label) },
+      ...plans.map((plan) => ({
+        job: createRerunPolicy(plan).next(state),
+        isOwn: ({ share }: JobLabel) => share === nameRerunShare(plan),
+      })),
+    ].flatMap(({ job, isOwn }) => (job === null ? [] : { job, isOwn }));
+
+    // A job with another subject costs the start of a cluster. One that has just started must not end unused.
+    const needsStart = ({ subject }: Job): boolean => asking !== null && subject !== asking.subject;
+    const possible = offers.filter(({ job }) => !(asking?.isStarting && needsStart(job)));
+
+    // Once the time is over, nothing may hold up those first trials.
+    const isOver = listPlans().every(({ forMs }) => findTrialTime(state, forMs) < TRIAL_MIN_MS);
+    const behind = minBy(
+      possible,
+      ({ job, isOwn }) => measureUse(state, isOwn) + (needsStart(job) ? USUAL_TRIAL_MS : 0),
+    );
+    return (isOver ? possible[0] : behind)?.job ?? null;
+  },
+
+  isObsolete: (cluster, state) =>
+    search.isObsolete(cluster, leaveOutReruns(state)) ||
+    extendTime(listPlans(), state).some((plan) =>
+      createRerunPolicy(plan).isObsolete(cluster, state),
+    ),
+});
+
+/** While first trials keep a gate beyond its time, the reruns use the clusters that would be idle. */
+function extendTime(plans: readonly RerunPlan[], { others }: SearchState): readonly RerunPlan[] {
+  const isKept = others.some(({ job }) => job !== null && isNeeded(job));
+  return isKept ? plans.map((plan) => ({ ...plan, forMs: Infinity })) : plans;
+}
+
+/** The state as the search for defects sees it. A cluster that makes reruns only takes up room. */
+export const leaveOutReruns = (state: SearchState): SearchState => ({
+  ...state,
+  records: state.records.filter((record) => !isOfReruns(record)),
+  others: state.others.map((other) =>
+    other.job && isRerun(other.job) ? { ...other, job: null } : other,
+  ),
+});
+
+/** The time that some jobs have had since the first failure, as `chooseJob` counts it. */
+function measureUse({ records, others }: SearchState, isOwn: (job: JobLabel) => boolean): number {
+  const failed = records.findIndex((one) => one.kind === "cluster" && one.status === "invalid");
+  const ended = listTrialRecords(records.slice(failed + 1)).filter(isOwn);
+  const running = others.filter(({ job }) => job !== null && isOwn(job));
+  return (
+    sumBy(ended, ({ tookMs }) => tookMs) +
+    sumBy(running, ({ tookMs }) => Math.max(USUAL_TRIAL_MS, tookMs))
+  );
+}

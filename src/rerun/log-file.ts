@@ -1,0 +1,169 @@
+/**
+ * Saves the reruns of a defect, each as soon as it has ended. They are the lines of `reruns.jsonl`, in a
+ * folder with the name of the defect, in the directory of the run that has found it.
+ *
+ * People share run directories, so the file is untrusted: each line is validated, and no link is followed.
+ */
+
+import { createHash, randomUUID } from "node:crypto";
+import {
+  closeSync,
+  constants,
+  lstatSync,
+  mkdirSync,
+  openSync,
+  readFileSync,
+  writeSync,
+} from "node:fs";
+import { hostname } from "node:os";
+import { join } from "node:path";
+import { attempt, omit, pick, sortBy } from "es-toolkit";
+import * as z from "zod";
+import { parseJson } from "../../checker/base/json.js";
+import { errorMessage } from "../../checker/base/text.js";
+import type { ResolvedTest } from "../core/resolved-test.js";
+import { hideInOptions } from "../core/secrets.js";
+import { openRegularFile } from "../directory/run-directory.js";
+import type { ClusterState } from "../search/policy.js";
+import { readProgramState } from "../search/program-state.js";
+import type { SearchRecord } from "../search/records.js";
+import { findOpenVersion } from "./next-rerun.js";
+import { listReruns, type RerunPlan } from "./policy.js";
+import { type Rerun, type RerunLog, rerunSchema, type Version, versionSchema } from "./reruns.js";
+import type { RerunTarget } from "./target.js";
+
+const RERUNS_FILE = "reruns.jsonl";
+
+/** No real file reaches this size. */
+const BYTES_MAX = 64 * 2 ** 20;
+
+const lineSchema = z.union([
+  z.object({ version: versionSchema }),
+  z.object({ rerun: rerunSchema }),
+]);
+
+export interface RerunFileOptions extends Pick<RerunPlan, "target" | "searchId" | "forMs"> {
+  /** The directory of the run that has found the defect. */
+  readonly dir: string;
+  /** The folder that gets the results of runs. Its files are no part of the store. */
+  readonly out: string;
+  /** Tells apart processes that make reruns side by side. Default: there is only one. */
+  readonly part?: number;
+  readonly warning: (text: string) => void;
+}
+
+export interface RerunFile {
+  /** The directory of the run, and the folder of the defect in it. */
+  readonly runDir: string;
+  readonly dir: string;
+  readonly plan: RerunPlan;
+  /** Saves the reruns among these records that are new or have changed, while the `clusters` still run. */
+  readonly save: (records: readonly SearchRecord[], clusters: readonly ClusterState[]) => void;
+}
+
+/** Reads the earlier reruns of a defect, and finds the version that the store now has. */
+export function openRerunFile(options: RerunFileOptions): RerunFile {
+  const { target, searchId, forMs, warning } = options;
+  const dir = join(options.dir, target.shape.signature);
+  const read = readLog(dir, target);
+
+  const now = identifyVersion(target.resolved, options);
+  const open = findOpenVersion(target.shape, read, now);
+  const earlier = open === null ? { ...read, versions: [...read.versions, now] } : read;
+  const plan = { target, earlier, version: open ?? now, searchId, forMs };
+
+  const saved = new Map<string, string>();
+  let unsavedVersion = open === null ? `${JSON.stringify({ version: now })}\n` : "";
+  let hasWarned = false;
+
+  const save: RerunFile["save"] = (records, clusters) => {
+    const changed = listReruns(plan, records, clusters)
+      .map((rerun) => ({ id: rerun.id, line: `${JSON.stringify(hideInOptions({ rerun }))}\n` }))
+      .filter(({ id, line }) => saved.get(id) !== line);
+    if (changed.length === 0) return;
+
+    try {
+      appendLines(dir, unsavedVersion + changed.map(({ line }) => line).join(""));
+      unsavedVersion = "";
+      for (const { id, line } of changed) saved.set(id, line);
+    } catch (error) {
+      if (!hasWarned) {
+        warning(`cannot save the reruns, so no fix can be confirmed: ${errorMessage(error)}`);
+      }
+      hasWarned = true;
+    }
+  };
+  return { runDir: options.dir, dir, plan, save };
+}
+
+/** A shell changes these by itself, from one command to the next. */
+const SHELL_VARIABLES = ["_", "OLDPWD", "PWD", "SHLVL"];
+
+function identifyVersion(
+  { test, database, loaded }: ResolvedTest,
+  { dir, out, part = 0 }: RerunFileOptions,
+): Version {
+  const file = typeof loaded.origin?.database === "string" ? loaded.origin.database : "";
+  // The nodes get the variables of this process.
+  const variables = sortBy(Object.entries(omit(process.env, SHELL_VARIABLES)), [([name]) => name]);
+  const programs = pick(loaded.options, ["dbBin", "dbImage", "hosts"]);
+  const setup = JSON.stringify([hostname(), part, variables, programs, test.database.settings]);
+  return {
+    id: randomUUID(),
+    code: readProgramState([database], file, [dir, out]),
+    setup: createHash("sha256").update(setup).digest("hex").slice(0, 16),
+  };
+}
+
+/** Leaves out the lines that are invalid, such as the half that a killed process has written. */
+function readLog(dir: string, { shape }: RerunTarget): RerunLog {
+  const versions: Version[] = [];
+  const reruns = new Map<string, Rerun>();
+  const [, text] = attempt(() => readText(dir));
+
+  for (const line of text?.split("\n") ?? []) {
+    const { data } = lineSchema.safeParse(parseJson(line));
+    if (data === undefined) continue;
+
+    if ("version" in data) versions.push(data.version);
+    else if (areValidParts(data.rerun.parts, shape.partCount)) {
+      reruns.set(data.rerun.id, data.rerun);
+    }
+  }
+  return { versions, reruns: [...reruns.values()] };
+}
+
+const areValidParts = (parts: readonly number[], count: number): boolean =>
+  parts.every((part, i) => part < (parts[i + 1] ?? count));
+
+function readText(dir: string): string {
+  requireFolder(dir);
+  const { fd, bytes } = openRegularFile(join(dir, RERUNS_FILE));
+  try {
+    return bytes > BYTES_MAX ? "" : readFileSync(fd, "utf8");
+  } finally {
+    closeSync(fd);
+  }
+}
+
+function appendLines(dir: string, lines: string): void {
+  mkdirSync(dir, { recursive: true });
+  requireFolder(dir);
+  const { O_WRONLY, O_CREAT, O_APPEND, O_NOFOLLOW, O_NONBLOCK } = constants;
+  const fd = openSync(
+    join(dir, RERUNS_FILE),
+    O_WRONLY | O_CREAT | O_APPEND | O_NOFOLLOW | O_NONBLOCK,
+  );
+  try {
+    // The line break ends any half line that is there.
+    writeSync(fd, `\n${lines}`);
+  } finally {
+    closeSync(fd);
+  }
+}
+
+function requireFolder(dir: string): void {
+  if (!lstatSync(dir).isDirectory()) {
+    throw new Error(`${dir} is a link or a file (expected a folder)`);
+  }
+}

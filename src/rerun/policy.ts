@@ -1,0 +1,253 @@
+/**
+ * The reruns of a defect as a policy of a search. Pure.
+ *
+ * `next-rerun.ts` makes the decisions. This file turns its reruns into jobs, and the records of the
+ * search into reruns.
+ */
+
+import { sumBy } from "es-toolkit";
+import { draw, uniformIndex } from "../../checker/base/random.js";
+import { joinTitles } from "../diagnosis/outline.js";
+import {
+  type ClusterState,
+  countRoom,
+  findTimeLeft,
+  type Job,
+  type Policy,
+  type SearchState,
+} from "../search/policy.js";
+import {
+  type ClusterRecord,
+  type JobLabel,
+  listClusterRecords,
+  listTrialRecords,
+  type SearchRecord,
+  type TrialRecord,
+} from "../search/records.js";
+import { toJudgedCluster } from "../search/summary.js";
+import {
+  chooseRerun,
+  type DefectState,
+  isObsoleteRerun,
+  judgeReruns,
+  type RerunVerdict,
+} from "./next-rerun.js";
+import type { Rerun, RerunLog, Variant, Version } from "./reruns.js";
+import type { RerunTarget } from "./target.js";
+
+export interface RerunPlan {
+  readonly target: RerunTarget;
+  /** The reruns of earlier searches, and all versions. */
+  readonly earlier: RerunLog;
+  /** The version that this search tests. */
+  readonly version: Version;
+  /** Tells the reruns of this search from those of any other. */
+  readonly searchId: string;
+  /** The reruns end when the search has run for so long. */
+  readonly forMs: number;
+}
+
+/** The label of a job that is a rerun. Its share is named after its defect. */
+interface RerunLabel extends JobLabel {
+  readonly rerun: Variant;
+  readonly turn: number;
+}
+
+export const isRerun = <Label extends JobLabel>(label: Label): label is Label & RerunLabel =>
+  "rerun" in label;
+
+/** Whether the record is about a rerun of any defect, or about a cluster that has started for one. */
+export const isOfReruns = (record: SearchRecord): boolean =>
+  record.kind === "trial" ? isRerun(record) : record.first !== undefined && isRerun(record.first);
+
+export const nameRerunShare = ({ target }: RerunPlan): string =>
+  `reruns of ${target.shape.signature}`;
+
+export const createRerunPolicy = (plan: RerunPlan): Policy<RerunVerdict> => ({
+  next(state) {
+    const { records, asking, others } = state;
+    if (findTimeLeft(state, plan.forMs) === 0) return null;
+    if (asking === null && others.length >= countRoom(records)) return null;
+
+    const defect = describeDefect(plan, records, others);
+    const running = listRunning(plan, state);
+    const made = listOwnTrials(plan, records).filter(({ cluster }) => cluster === asking?.number);
+    const variant = chooseRerun(defect, { running, made: made.map(({ rerun }) => rerun) });
+    return variant && createJob(plan, variant, defect.log, running);
+  },
+
+  isObsolete({ job, isStarting }, state) {
+    if (job === null || !isOwnRerun(plan, job)) return false;
+    if (findTimeLeft(state, plan.forMs) === 0) return true;
+
+    // A cluster that is still starting can take any other rerun.
+    const defect = describeDefect(plan, state.records, state.others);
+    return !isStarting && isObsoleteRerun(defect, job.rerun);
+  },
+
+  judge: (records) => judgeReruns(describeDefect(plan, records, [])),
+});
+
+/** All that is known about the defect, while the `clusters` still run. */
+export function describeDefect(
+  plan: RerunPlan,
+  records: readonly SearchRecord[],
+  clusters: readonly ClusterState[],
+): DefectState {
+  const { target, earlier, version } = plan;
+  const own = listReruns(plan, records, clusters);
+  const ids = new Set(own.map(({ id }) => id));
+  const reruns = [...earlier.reruns.filter(({ id }) => !ids.has(id)), ...own];
+  return { shape: target.shape, log: { versions: earlier.versions, reruns }, version };
+}
+
+const isOwnRerun = <Label extends JobLabel>(
+  plan: RerunPlan,
+  label: Label,
+): label is Label & RerunLabel => isRerun(label) && label.share === nameRerunShare(plan);
+
+const listOwnTrials = (
+  plan: RerunPlan,
+  records: readonly SearchRecord[],
+): readonly (TrialRecord & RerunLabel)[] =>
+  listTrialRecords(records).filter((trial) => isOwnRerun(plan, trial));
+
+/** The reruns that have no result yet: those that run, and those whose cluster is still being judged. */
+function listRunning(plan: RerunPlan, { records, others }: SearchState): readonly Variant[] {
+  const judging = listOwnTrials(plan, records).filter(
+    (trial) => trial.isLast && others.some(({ number }) => number === trial.cluster),
+  );
+  const jobs = others.flatMap(({ job }) => (job && isOwnRerun(plan, job) ? job : []));
+  return [...judging, ...jobs].map(({ rerun }) => rerun);
+}
+
+function createJob(
+  plan: RerunPlan,
+  variant: Variant,
+  log: RerunLog,
+  running: readonly Variant[],
+): Job {
+  const { target, version } = plan;
+  const { shape, resolved } = target;
+  const { kind } = variant;
+  const number = log.reruns.length + running.length;
+
+  // The few reruns of a whole trial give each node its turn, beginning with the places that they had.
+  const begun = [...log.reruns.filter((rerun) => rerun.version === version.id), ...running];
+  const turn =
+    kind === "found" || kind === "power"
+      ? begun.filter((other) => other.kind === kind).length % shape.turns
+      : uniformIndex(draw(resolved.test.seed, number, "turn"), shape.turns);
+
+  const label: RerunLabel = { share: nameRerunShare(plan), number, rerun: variant, turn };
+  return {
+    label,
+    // Only the walk of a power failure needs another cluster than the others.
+    subject: kind === "power" ? `${label.share}, with slow syncs` : label.share,
+    drawTest: () => target.buildTest(kind, number),
+    drawTrial() {
+      const trials = target.buildTrials(variant, turn);
+      return { trial: trials.at(-1)!, earlier: trials.slice(0, -1) };
+    },
+  };
+}
+
+/**
+ * The reruns among the records of a search. One that has passed counts at once. One after which its
+ * cluster ends has no result while that cluster is among the running `clusters`.
+ */
+export function listReruns(
+  plan: RerunPlan,
+  records: readonly SearchRecord[],
+  clusters: readonly Pick<ClusterState, "number">[],
+): readonly Rerun[] {
+  const trials = listOwnTrials(plan, records);
+  const byCluster = new Map<number, (TrialRecord & RerunLabel)[]>();
+  for (const trial of trials) {
+    byCluster.set(trial.cluster, [...(byCluster.get(trial.cluster) ?? []), trial]);
+  }
+  const ended = new Map(listClusterRecords(records).map((record) => [record.cluster, record]));
+
+  const ofTrials = trials.flatMap((trial) => {
+    const isJudging = trial.isLast && !ended.has(trial.cluster);
+    if (isJudging && clusters.some(({ number }) => number === trial.cluster)) return [];
+    return toRerun(plan, trial, byCluster.get(trial.cluster)!, ended.get(trial.cluster));
+  });
+
+  // A store that fails before its first trial has still failed. One that only does not start may have
+  // been disturbed by its neighbours.
+  const ofStarts = [...ended.values()].flatMap((record) => {
+    const { cluster, first, status, neighbours } = record;
+    const isExcused = status === "valid" || (status === "unknown" && neighbours > 0);
+    if (!first || !isOwnRerun(plan, first) || byCluster.has(cluster) || isExcused) return [];
+
+    const trial = { kind: "trial", cluster, ...first, effects: [], tookMs: 0 } as const;
+    const unbegun = { ...trial, isWhole: false, isLast: true };
+    return toRerun(plan, unbegun, [unbegun], record);
+  });
+  return [...ofTrials, ...ofStarts];
+}
+
+export const NO_TAKEOVER =
+  'A trial ended early, or no node took over in time. If none should, add "failover: never" to the definition.';
+
+const STILL_WAITING = "The store had stopped serving, and the time was over before its limit.";
+
+/**
+ * @param all the trials of its cluster
+ * @param cluster absent if that has not ended, or was stopped without a violation
+ */
+function toRerun(
+  { searchId, version }: RerunPlan,
+  trial: TrialRecord & RerunLabel,
+  all: readonly TrialRecord[],
+  cluster: ClusterRecord | undefined,
+): Rerun {
+  const place = all.indexOf(trial);
+  const { kind, parts } = trial.rerun;
+  // A slow copy that has waited in vain has not tested what it is for.
+  const isWhole = trial.isWhole && !(kind === "slow" && trial.hasStalled);
+  const rerun: Rerun = {
+    id: `${searchId}/${trial.cluster}/${place}`,
+    version: version.id,
+    kind,
+    parts,
+    turn: trial.turn,
+    result: "passed",
+    because: isWhole ? undefined : NO_TAKEOVER,
+    signatures: [],
+    isWhole,
+    seen: [...trial.effects, ...(trial.situations ?? [])],
+    age: place,
+    isChecked: false,
+    isLate: false,
+    tookMs: trial.tookMs,
+    clusters: trial.clusters ?? 1,
+  };
+
+  if (cluster === undefined || cluster.wasInterrupted) {
+    if (!trial.isLast) return rerun;
+    // Otherwise the reruns that hang would always be those that are stopped, and never count.
+    if (trial.wasParked) return { ...rerun, result: "unknown", because: STILL_WAITING };
+    return { ...rerun, result: "stopped", because: undefined };
+  }
+
+  const { status, because, summary } = cluster;
+  if (status === "unknown") return { ...rerun, result: "unknown", because, isChecked: true };
+  if (trial !== all.at(-1)) return { ...rerun, isChecked: true };
+
+  const findings = summary?.findings ?? [];
+  const run = summary && toJudgedCluster(summary);
+  const last: Rerun = {
+    ...rerun,
+    isChecked: true,
+    overheadMs: Math.max(0, (cluster.tookMs ?? 0) - sumBy(all, ({ tookMs }) => tookMs)),
+    run,
+  };
+  if (status === "valid") return last;
+
+  const signatures = [...new Set(findings.flatMap((failure) => failure.signatures))];
+  const titles = joinTitles(run?.failures ?? []);
+  const early = isWhole ? undefined : `It ended early, because ${titles}.`;
+  return { ...last, result: "failed", because: early, signatures, isLate: !trial.isLast };
+}

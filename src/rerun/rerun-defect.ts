@@ -1,0 +1,333 @@
+/** Reruns one defect of a run, with the code as it is now. This is the work behind `kvtest run --like`. */
+
+import { randomUUID } from "node:crypto";
+import { mkdirSync } from "node:fs";
+import { relative } from "node:path";
+import { sumBy } from "es-toolkit";
+import type { CheckerName } from "../../checker/checker-names.js";
+import type { History } from "../../checker/history/operation.js";
+import { judgeHistory } from "../../checker/judge.js";
+import { readRunRecord } from "../../checker/run/run-record.js";
+import { createJudgeOptions } from "../check/judge-options.js";
+import type { Measurements, RunObserver } from "../core/observer.js";
+import { quoteArgument } from "../core/quote-argument.js";
+import type { ResolvedTest } from "../core/resolved-test.js";
+import { hideInCommand } from "../core/secrets.js";
+import { requireValue, UsageError } from "../core/usage-error.js";
+import {
+  addConfirmationTime,
+  type Baseline,
+  countTrials,
+  type Defect,
+  formatDefectCommand,
+  listDistinct,
+} from "../diagnosis/defects.js";
+import { MISSED_LIMIT, sortByHarm } from "../diagnosis/signature.js";
+import { diagnose } from "../diagnosis/violations.js";
+import { readHistoryFile } from "../directory/history-file.js";
+import { findHistory, readConfig, readMessages } from "../directory/run-directory.js";
+import { formatLikeCommand } from "../harness/run-test.js";
+import { findTimeLeft } from "../search/policy.js";
+import { listClusterRecords, type RunSummary, type SearchRecord } from "../search/records.js";
+import { runSearch } from "../search/search.js";
+import { type JudgedCluster, tellDefect } from "../search/stories.js";
+import { summarizeRun, toJudgedCluster } from "../search/summary.js";
+import { limitJobs, withRunner } from "../search/workers.js";
+import { describeMeasured, estimateTime } from "./confirm.js";
+import { openRerunFile } from "./log-file.js";
+import { type DefectState, judgeReruns, type RerunVerdict } from "./next-rerun.js";
+import { createRerunPolicy, describeDefect } from "./policy.js";
+import { listOwnReruns, type Rerun, shows } from "./reruns.js";
+import { createTarget, type RerunTarget } from "./target.js";
+
+export interface RerunOptions {
+  /** The directory of the invalid run. The reruns are saved there. */
+  readonly dir: string;
+  /** The signature of the defect. Default: that of the most harmful one. */
+  readonly signature?: string;
+  /** The test of that run, with its trials. */
+  readonly resolved: ResolvedTest;
+  /** The folder that gets the results of all commands, and the one in it for these clusters. */
+  readonly out: { readonly all: string; readonly clusters: string };
+  readonly forMs: number;
+  /** Whether the first violation is enough. */
+  readonly failFast: boolean;
+  /** Null for as many clusters as the machine has room for. */
+  readonly jobs: number | null;
+  /** As in `RerunFileOptions`. */
+  readonly part?: number;
+  readonly signal: AbortSignal;
+  /** Gets the progress of each cluster. */
+  readonly observer?: Partial<RunObserver>;
+  readonly warning: (text: string) => void;
+  /** Called before the first rerun. */
+  readonly onStart?: (progress: RerunProgress) => void;
+  /** Called every second. */
+  readonly onProgress?: (progress: RerunProgress) => void;
+}
+
+/** The reruns of one version, by their results. */
+interface Tally {
+  /** Those that have shown the defect. */
+  readonly failed: number;
+  /** Those that could have shown it, and did not. */
+  readonly passed: number;
+  /** Both of these together. */
+  readonly counted: number;
+  /** With those that ended early or have no verdict. */
+  readonly all: number;
+}
+
+export interface RerunProgress {
+  readonly verdict: RerunVerdict;
+  readonly tally: Tally;
+  /** The number of parts of the trial in which the defect was found. */
+  readonly foundParts: number;
+  /** The passes that a confirmation still lacks, and the time that they should take. Null before it. */
+  readonly lacking: { readonly passes: number; readonly ms: number } | null;
+  readonly leftMs: number;
+}
+
+export interface EndedReruns extends Omit<RerunProgress, "leftMs"> {
+  readonly target: RerunTarget;
+  readonly state: DefectState;
+  /** The folder of the defect. */
+  readonly dir: string;
+  /** The defect that was rerun. */
+  readonly defect: Defect;
+  /** The defects with other signatures that the reruns of this version have shown, the most harmful first. */
+  readonly further: readonly Defect[];
+  /** Why the first rerun that does not count has no result, or why no cluster has started. */
+  readonly leftOut: string | null;
+  /** The first rerun of this version that has shown the defect, if one has. */
+  readonly firstHit: Rerun | null;
+}
+
+/**
+ * Makes reruns until the defect has a baseline, a fix is confirmed or refuted, or the time is over.
+ * It goes on from the reruns that are saved.
+ *
+ * @throws UsageError if the run cannot be read, or does not have this defect
+ */
+export async function rerunDefect(options: RerunOptions): Promise<EndedReruns> {
+  const { dir, out, forMs, signal, warning } = options;
+  const { history, found } = await readFoundRun(dir, options.resolved);
+  const failure = chooseFailure(found, options);
+  const { signature, checker } = failure.violation;
+
+  const resolved = dropUnreadableChecks(options.resolved, history, checker);
+  if (resolved !== options.resolved) {
+    warning(
+      "the definition no longer sends clients to every node, so the reruns do not compare the replicas",
+    );
+  }
+
+  const target = createTarget(resolved, found, signature);
+  const file = openRerunFile({ ...options, target, out: out.all, searchId: randomUUID() });
+  const { plan } = file;
+  const policy = createRerunPolicy(plan);
+  options.onStart?.({ ...describeProgress(describeDefect(plan, [], [])), leftMs: forMs });
+
+  // Later clusters need not measure again which rate the store bears.
+  let measured: Measurements = {};
+  const observer: Partial<RunObserver> = {
+    ...options.observer,
+    measured: ({ baseline = measured.baseline }) => (measured = { baseline }),
+  };
+
+  mkdirSync(out.clusters, { recursive: true });
+  const jobs = target.needsMachine ? 1 : await limitJobs(resolved, options.jobs);
+  const { records } = await withRunner({ label: dir, signal }, (runner) =>
+    runSearch({
+      policy,
+      jobs,
+      out: out.clusters,
+      signal,
+      failFast: options.failFast,
+      earlier: [],
+      observer,
+      runCluster: (test, controls) =>
+        runner.run(
+          test,
+          {
+            ...controls,
+            out: out.clusters,
+            isAdditional: true,
+            measured: controls.measured ?? measured,
+          },
+          true,
+        ),
+      onRecord: (_, state) => file.save(state.records, state.others),
+      onTick(state) {
+        const progress = describeProgress(describeDefect(plan, state.records, state.others));
+        options.onProgress?.({ ...progress, leftMs: findTimeLeft(state, forMs) });
+      },
+    }),
+  );
+  file.save(records, []);
+
+  const state = describeDefect(plan, records, []);
+  const own = listOwnReruns(state.log, state.version);
+  return {
+    ...describeProgress(state),
+    ...tellDefects(state, found, (run) => formatCommand(resolved, run)),
+    target,
+    state,
+    dir: file.dir,
+    leftOut: explainLeftOut(state, records),
+    firstHit: own.find((rerun) => shows(state.shape, rerun)) ?? null,
+  };
+}
+
+const formatCommand = (resolved: ResolvedTest, dir: string): string =>
+  hideInCommand(`${formatLikeCommand(resolved)} ${quoteArgument(relative(".", dir) || ".")}`);
+
+/** Checks the history of the run again, which gives its stories and the signatures of its defects. */
+async function readFoundRun(
+  dir: string,
+  { checkers }: ResolvedTest,
+): Promise<{ readonly history: History; readonly found: RunSummary }> {
+  const heading = "cannot repeat this run:";
+  const config = requireValue(readConfig(dir), heading);
+  const file = requireValue(findHistory(dir), heading);
+  const read = await readHistoryFile(file, { allowTruncatedTail: true });
+  if (!read.ok) throw new UsageError(heading, [`${dir}: cannot read its violation`]);
+
+  const { history } = read;
+  const verdict = judgeHistory(
+    history,
+    createJudgeOptions(config, { allowUntested: false, checkers }),
+  );
+  const diagnosis = diagnose({ history, verdict, config, messages: readMessages(dir) });
+  const run = { dir, config, verdict, ...diagnosis, logs: [], interrupted: false, warnings: [] };
+  return { history, found: summarizeRun(run) };
+}
+
+function chooseFailure(
+  { findings }: RunSummary,
+  { dir, signature }: RerunOptions,
+): RunSummary["findings"][number] {
+  const all = listDistinct(findings).filter(
+    ({ violation }) => violation.signature !== MISSED_LIMIT,
+  );
+  const names = all.map(({ violation }) => violation.signature);
+  const failure = all[signature === undefined ? 0 : names.indexOf(signature)];
+  if (failure !== undefined) return failure;
+
+  throw new UsageError("cannot repeat this run:", [
+    all.length === 0
+      ? `${dir}: cannot read its violation`
+      : `${dir} has no defect "${signature}" (expected one of: ${names.join(", ")})`,
+  ]);
+}
+
+function describeProgress(state: DefectState): Omit<RerunProgress, "leftMs"> {
+  const { shape, log, version } = state;
+  const verdict = judgeReruns(state);
+  const { baseline, confirmation } = verdict;
+
+  const ended = listOwnReruns(log, version).filter(({ result }) => result !== "stopped");
+  const failed = ended.filter((rerun) => shows(shape, rerun)).length;
+  const passed = ended.filter(
+    (rerun) => !shows(shape, rerun) && rerun.isWhole && rerun.result !== "unknown",
+  ).length;
+  const tally = { failed, passed, counted: failed + passed, all: ended.length };
+
+  const missing = confirmation?.requirements.map((one) => ({ ...one, needed: one.missing }));
+  const lacking =
+    missing && baseline
+      ? {
+          passes: sumBy(missing, ({ needed }) => needed),
+          ms: estimateTime(missing, listOwnReruns(log, baseline.version), baseline),
+        }
+      : null;
+  return { verdict, tally, foundParts: shape.found.length, lacking };
+}
+
+function tellDefects(
+  state: DefectState,
+  found: RunSummary,
+  formatLike: (dir: string) => string,
+): Pick<EndedReruns, "defect" | "further"> {
+  const { shape, log, version } = state;
+  const { signature } = shape;
+  const { baseline: measured, isShown } = judgeReruns(state);
+  const baseline: Baseline | null = measured && describeMeasured(shape, log, measured);
+  const formatOwnCommand = ({ dir, failures }: JudgedCluster, name: string): string => {
+    const place = failures.findIndex((failure) => failure.signature === name);
+    return formatDefectCommand(formatLike(dir!), name, place);
+  };
+
+  // The story of a version that still has the defect is its own. Logs are compared within one version.
+  const listClusters = (id: string | undefined): readonly JudgedCluster[] =>
+    log.reruns.flatMap((rerun) => (rerun.version === id ? (rerun.run ?? []) : []));
+  const own = listClusters(version.id);
+  const first = toJudgedCluster(found);
+  const hasOwnStory = own.some(({ failures }) =>
+    failures.some((one) => one.signature === signature),
+  );
+  const isChanged = measured !== null && measured.version.id !== version.id;
+  const earlier = [first, ...listClusters(measured?.version.id ?? version.id)];
+  const defect: Defect = {
+    name: signature,
+    ...tellDefect(signature, isShown && isChanged && hasOwnStory ? own : earlier),
+    count: countTrials(found.findings, signature),
+    trials: found.trials,
+    command: addConfirmationTime(formatOwnCommand(first, signature), baseline),
+    baseline,
+  };
+
+  const kept = own.filter(({ dir }) => dir !== null);
+  const names = new Set(kept.flatMap(({ failures }) => failures.map((one) => one.signature)));
+  const others = sortByHarm([...names].filter((name) => name !== signature));
+  const further = others.map((name): Defect => {
+    const isOf = ({ failures }: JudgedCluster): boolean =>
+      failures.some((failure) => failure.signature === name);
+    return {
+      name,
+      ...tellDefect(name, own),
+      count: countTrials(found.findings, name),
+      trials: found.trials,
+      command: formatOwnCommand(isOf(first) ? first : kept.find(isOf)!, name),
+      baseline: null,
+    };
+  });
+  return { defect, further };
+}
+
+function explainLeftOut(state: DefectState, records: readonly SearchRecord[]): string | null {
+  const { shape, log, version } = state;
+  const uncounted = listOwnReruns(log, version).find(
+    (rerun) => rerun.because !== undefined && !shows(shape, rerun),
+  );
+  const unstarted = listClusterRecords(records).find(
+    ({ summary, wasInterrupted }) => summary === undefined && !wasInterrupted,
+  );
+  return uncounted?.because ?? unstarted?.because ?? null;
+}
+
+/** The expectations that are decided by reading every node. */
+const REPLICA_CHECKS: readonly CheckerName[] = ["converges", "durable"];
+
+/**
+ * Drops the expectations about replicas that can no longer be read. A common fix for stale reads is
+ * that followers refuse to read. Their state is then out of reach, and an expectation about it
+ * would leave every rerun without a verdict. Such expectations stay if the violation is about them,
+ * because hiding a replica does not repair it.
+ */
+function dropUnreadableChecks(
+  resolved: ResolvedTest,
+  history: History,
+  violated: CheckerName,
+): ResolvedTest {
+  const { test, database } = resolved;
+  const { clientNodes, operations } = database.support;
+  const wasReadable = readRunRecord(history)?.serving.length === test.nodes.length;
+  const isReadable = clientNodes === "all" || operations.includes("dump");
+  if (!wasReadable || isReadable || REPLICA_CHECKS.includes(violated)) return resolved;
+
+  const expectedChecks = test.expectedChecks.filter((name) => !REPLICA_CHECKS.includes(name));
+  return expectedChecks.length < test.expectedChecks.length
+    ? { ...resolved, test: { ...test, expectedChecks } }
+    : resolved;
+}

@@ -1,0 +1,58 @@
+/** Chooses the story of a defect among the runs that have shown it, and adds what only they have logged. */
+
+import { sortBy } from "es-toolkit";
+import type { Defect } from "../diagnosis/defects.js";
+import {
+  formatLogLines,
+  joinShortText,
+  type ShortText,
+  STORED_COLUMNS,
+} from "../diagnosis/diagnosis-text.js";
+import { type LogForms, listHints, listLogForms } from "../directory/log-contrast.js";
+
+/** A run of a cluster that has a verdict. */
+export interface JudgedCluster {
+  /** Its folder, or null if that was not kept. */
+  readonly dir: string | null;
+  /** Set if the folder was not kept. */
+  readonly logForms?: LogForms;
+  /** The most harmful failure of each signature. A healthy cluster has none. */
+  readonly failures: readonly {
+    readonly signature: string;
+    readonly title: string;
+    readonly text: ShortText;
+  }[];
+}
+
+export const measureStory = ({ steps, conclusion }: ShortText): number =>
+  steps.length + conclusion.length;
+
+/** Tells the shortest story that has this signature, which at least one of the clusters must have. */
+export function tellDefect(
+  signature: string,
+  clusters: readonly JudgedCluster[],
+): Pick<Defect, "title" | "story" | "dir"> {
+  const failed = clusters.flatMap((cluster) => {
+    const failure = cluster.failures.find((one) => one.signature === signature);
+    return failure ? { ...failure, cluster } : [];
+  });
+  const { title, text, cluster } = sortBy(failed, [
+    (one) => Number(one.cluster.dir === null),
+    (one) => measureStory(one.text),
+  ])[0]!;
+  const { dir } = cluster;
+
+  // A story that quotes an error needs no hint.
+  const healthy = clusters.filter(({ failures }) => failures.length === 0);
+  if (text.hasExcerpt || dir === null || healthy.length === 0) {
+    return { title, story: joinShortText(text), dir };
+  }
+
+  const ofFailed = failed.map((one) => readForms(one.cluster));
+  const hints = formatLogLines(listHints(dir, ofFailed, healthy.map(readForms)), STORED_COLUMNS);
+  const heading = `Logged only by the clusters that failed (${failed.length} of ${failed.length + healthy.length} compared):`;
+  return { title, story: joinShortText(text, hints.length === 0 ? [] : [heading, ...hints]), dir };
+}
+
+const readForms = ({ dir, logForms }: JudgedCluster): LogForms =>
+  logForms ?? (dir === null ? [] : listLogForms(dir));

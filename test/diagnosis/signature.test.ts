@@ -1,0 +1,73 @@
+/** Which failures are one defect. */
+
+import { expect, test } from "vitest";
+import type { Pattern } from "../../checker/pattern.js";
+import { addConfirmationTime, formatDefectCommand } from "../../src/diagnosis/defects.js";
+import { PATTERN_NAMES } from "../../src/diagnosis/patterns.js";
+import { nameSignature, SIGNATURE_FORM, sortByHarm } from "../../src/diagnosis/signature.js";
+
+test("every wrong answer is one defect, but lost writes, a hang and a crash are others", () => {
+  const patterns: Pattern[] = [
+    "stale read",
+    "write skew",
+    "no order",
+    "lost write",
+    "no service",
+    "crash",
+  ];
+
+  expect(patterns.map((pattern) => nameSignature({ pattern }))).toEqual([
+    "wrong-answers",
+    "wrong-answers",
+    "wrong-answers",
+    "lost-writes",
+    "hang",
+    "crash",
+  ]);
+});
+
+test("crashes are one defect only if they have the same error, and happen at the same stage", () => {
+  const names = [
+    nameSignature({ pattern: "crash", variant: "index out of range" }),
+    nameSignature({ pattern: "crash", variant: "index out of range" }),
+    nameSignature({ pattern: "crash", variant: "no such file" }),
+    nameSignature({ pattern: "no restart", variant: "no such file" }),
+  ];
+
+  expect(names.map((name) => names.indexOf(name))).toEqual([0, 0, 2, 3]);
+});
+
+test("each signature can be the name of a folder", () => {
+  for (const pattern of PATTERN_NAMES as Pattern[]) {
+    expect(nameSignature({ pattern, variant: "../x" })).toMatch(SIGNATURE_FORM);
+  }
+});
+
+test("lost data comes before a crash, and that before a wrong answer", () => {
+  expect(sortByHarm(["wrong-answers", "hang", "crash-ff", "crash-01", "lost-writes"])).toEqual([
+    "lost-writes",
+    "crash-ff",
+    "crash-01",
+    "hang",
+    "wrong-answers",
+  ]);
+});
+
+test("the line of a defect names it unless it is the first, and allows the time of its confirmation", () => {
+  const like = "npx kvtest run --like runs/a";
+  const baseline = { hits: 6, reruns: 9, isComplete: true, passes: 20 };
+
+  expect([
+    formatDefectCommand(like, "hang", 0),
+    formatDefectCommand(like, "hang", 1),
+    formatDefectCommand("npx kvtest run --seed 1", "hang", 1),
+    addConfirmationTime(like, { ...baseline, confirmMs: 30_000 }),
+    addConfirmationTime(like, { ...baseline, confirmMs: 80_000 }),
+  ]).toEqual([
+    like,
+    `${like}/hang`,
+    "npx kvtest run --seed 1",
+    like,
+    "npx kvtest run --for 3m --like runs/a",
+  ]);
+});

@@ -1,0 +1,144 @@
+/** How a gate divides its clusters between the search and the reruns of its defects. */
+
+import { countBy } from "es-toolkit";
+import { expect, test } from "vitest";
+import type { ResolvedTest } from "../../src/core/resolved-test.js";
+import { addReruns } from "../../src/gate/with-reruns.js";
+import type { RerunPlan } from "../../src/rerun/policy.js";
+import type { RerunTarget } from "../../src/rerun/target.js";
+import type { ClusterState, Job, Scheduler, SearchState } from "../../src/search/policy.js";
+import type { JobLabel, SearchRecord } from "../../src/search/records.js";
+import { shapeWalk } from "../rerun/play-reruns.js";
+
+const FOR_MS = 60_000;
+
+function planReruns(signature: string): RerunPlan {
+  const code = { commit: null, sources: {}, programs: {}, host: "", folder: "" };
+  const version = { id: "", code, setup: "" };
+  const resolved = { test: { seed: 0 } } as ResolvedTest;
+  const target = { shape: shapeWalk(3, { signature }), resolved } as RerunTarget;
+  return {
+    target,
+    earlier: { versions: [version], reruns: [] },
+    version,
+    searchId: "",
+    forMs: FOR_MS,
+  };
+}
+
+const WALK = { share: "usual", number: 0 };
+const FIRST_TRIAL = { ...WALK, isAimed: true };
+
+/** A search that has this job, as long as it sees no record and no job of a rerun. */
+const offer = (label: JobLabel | null): Scheduler => ({
+  next({ records, others }) {
+    const labels = [
+      ...records.filter((one) => one.kind === "trial"),
+      ...others.map(({ job }) => job),
+    ];
+    expect(labels.filter((one) => one !== null && one.share !== "usual")).toEqual([]);
+    return label && ({ label, subject: "search" } as Job);
+  },
+  isObsolete: () => false,
+});
+
+const toCluster = (
+  { label, subject }: Pick<Job, "label" | "subject">,
+  number = 0,
+): ClusterState => ({
+  number,
+  subject,
+  job: label,
+  tookMs: 0,
+  isStarting: false,
+  isParked: false,
+  hasNoPlace: false,
+});
+
+const FAILED = {
+  kind: "cluster",
+  cluster: 0,
+  status: "invalid",
+  because: "",
+  neighbours: 0,
+} as const;
+const STATE: SearchState = {
+  records: [FAILED],
+  asking: null,
+  others: [],
+  elapsedMs: 0,
+  startMs: 0,
+  hasViolation: true,
+};
+
+const createGate = (label: JobLabel | null, signatures = ["hang"]): Scheduler =>
+  addReruns(offer(label), () => signatures.map(planReruns));
+
+test("the search and each defect get the same number of clusters", () => {
+  const gate = createGate(WALK, ["hang", "lost-writes"]);
+  const others: ClusterState[] = [];
+  while (others.length < 9) others.push(toCluster(gate.next({ ...STATE, others })!, others.length));
+
+  expect(countBy(others, ({ job }) => job!.share)).toEqual({
+    usual: 3,
+    "reruns of hang": 3,
+    "reruns of lost-writes": 3,
+  });
+});
+
+test("the time before the first failure does not count, and what the search does not want goes to the reruns", () => {
+  const walk = {
+    kind: "trial",
+    cluster: 1,
+    ...WALK,
+    effects: [],
+    isWhole: true,
+    tookMs: 50_000,
+  } as const;
+  const choose = (label: JobLabel | null, records: readonly SearchRecord[]) =>
+    createGate(label).next({ ...STATE, records })!.label.share;
+
+  expect(choose(WALK, [walk, FAILED])).toBe("usual");
+  expect(choose(WALK, [FAILED, walk])).toBe("reruns of hang");
+  expect(choose(null, [FAILED])).toBe("reruns of hang");
+});
+
+test("a cluster stays with its subject unless another is far behind, and a new one always does", () => {
+  const choose = (tookMs: number, isStarting: boolean) => {
+    const walk = {
+      kind: "trial",
+      cluster: 1,
+      ...WALK,
+      effects: [],
+      isWhole: true,
+      tookMs,
+    } as const;
+    const asking = { ...toCluster({ label: WALK, subject: "search" }, 1), isStarting };
+    return createGate(WALK).next({ ...STATE, records: [FAILED, walk], asking })!.label.share;
+  };
+
+  expect([choose(9000, false), choose(11_000, false), choose(11_000, true)]).toEqual([
+    "usual",
+    "reruns of hang",
+    "usual",
+  ]);
+});
+
+test("the reruns end with the time, unless first trials keep the gate running anyway", () => {
+  const rerun = toCluster(createGate(null).next(STATE)!);
+  const late = { ...STATE, elapsedMs: FOR_MS, others: [rerun] };
+  const kept = {
+    ...late,
+    others: [rerun, toCluster({ label: FIRST_TRIAL, subject: "search" }, 1)],
+  };
+
+  expect([createGate(null).next(late), createGate(null).isObsolete(rerun, late)]).toEqual([
+    null,
+    true,
+  ]);
+  expect(createGate(null).isObsolete(rerun, kept)).toBe(false);
+  expect(createGate(null).next(kept)!.label.share).toBe("reruns of hang");
+  expect(createGate(FIRST_TRIAL).next({ ...kept, others: kept.others.slice(1) })!.label).toBe(
+    FIRST_TRIAL,
+  );
+});

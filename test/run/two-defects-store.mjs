@@ -1,0 +1,30 @@
+// node two-defects-store.mjs HOST PORT DIRECTORY: one node with PUT and GET /kv/KEY, and a log.
+// BUGS switches on defects, each of which shows in some restarts:
+// "forgets" ignores the log, and "crashes" exits at the first request.
+import { appendFileSync, existsSync, readFileSync } from "node:fs";
+import { createServer } from "node:http";
+import { text } from "node:stream/consumers";
+
+const [host, port, directory] = process.argv.slice(2);
+const bugs = (process.env.BUGS ?? "").split(",");
+const file = `${directory}/log`;
+const lines = existsSync(file) ? readFileSync(file, "utf8").split("\n").slice(0, -1) : [];
+
+const bug =
+  lines.length === 0 ? undefined : ["forgets", "crashes", "none"][Math.floor(3 * Math.random())];
+const has = (name) => bug === name && bugs.includes(name);
+const data = new Map(has("forgets") ? [] : lines.map((line) => JSON.parse(line)));
+
+createServer(async (request, response) => {
+  const key = request.url;
+  const body = await text(request).catch(() => null);
+  if (has("crashes")) throw new Error("the index is broken");
+  if (body === null) return response.writeHead(503).end();
+  if (request.method === "GET") {
+    return response.writeHead(data.has(key) ? 200 : 404).end(data.get(key));
+  }
+
+  appendFileSync(file, `${JSON.stringify([key, body])}\n`);
+  data.set(key, body);
+  return response.end("ok");
+}).listen(Number(port), host);
