@@ -10,7 +10,7 @@ test("a checker that throws makes the verdict unknown and keeps its stack trace"
   const broken = defineModel<number>({
     name: "broken",
     init: 0,
-    step: () => {
+    step: function divideByZero() {
       throw new Error("division by zero");
     },
     equal: (a, b) => a === b,
@@ -34,7 +34,7 @@ test("a checker that throws makes the verdict unknown and keeps its stack trace"
   });
   const { status, verdicts } = judged;
   expect(status).toBe("unknown");
-  expect(verdicts).toMatchObject([{ thrown: { stack: expect.stringContaining("judge.test.ts") } }]);
+  expect(verdicts).toMatchObject([{ thrown: { stack: expect.stringContaining("divideByZero") } }]);
   expect(verdicts[0]!.because).toMatchInlineSnapshot(
     `"the checker failed: the model broken failed in step at write (#0): division by zero"`,
   );

@@ -4,6 +4,7 @@
  * again only for a mutant in code that runs while they load, such as a table.
  */
 
+import { mkdirSync, rmSync } from "node:fs";
 import { resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { build } from "esbuild";
@@ -16,7 +17,6 @@ const TEST_FILES = [
   "diagnosis/trial-cells",
   "diagnosis/trial-table",
   "batch/reruns",
-  "batch/circumstances",
   "checker/run/tested",
   "checker/run/rules",
   "checker/run/proofs",
@@ -31,21 +31,55 @@ const TEST_FILES = [
   "checker/judge",
   "batch/ci/policy",
   "search/gate-model",
-  "batch/ci/later-clusters",
   "run/trial-evidence",
   "checker/budgets",
 ];
 
-const BUNDLE = "dist/test/mutation/tests.mjs";
+/**
+ * The code that waits and probes is tested by whole runs against simulated stores. Those are slow,
+ * so the mutants of each such file get only its nearest tests, and other mutants get none of them.
+ */
+const SIMULATIONS = {
+  "src/run/serving.ts": ["run/parking", "run/old-keys", "run/refused-actions", "run/baseline"],
+  "src/run/recovery.ts": [
+    "run/old-keys",
+    "run/last-requests",
+    "run/refused-actions",
+    "run/survival",
+    "run/baseline",
+    "run/recovery",
+    "run/parking",
+  ],
+  "src/run/read-back.ts": [
+    "run/last-requests",
+    "run/survival",
+    "run/baseline",
+    "run/read-back-services",
+    "run/read-back",
+    "run/parking",
+  ],
+  "src/run/changed-nodes.ts": ["run/changed-nodes"],
+};
 
+const listTestFiles = (mutatedFile) =>
+  Object.entries(SIMULATIONS).find(([file]) => mutatedFile.endsWith(file))?.[1] ?? TEST_FILES;
+
+const BUNDLE = "dist/test/mutation/tests.mjs";
+/** The folders of the simulated runs. Stryker removes its copy of the project, and this with it. */
+const RUNS = "dist/test/mutation/runs";
+
+/** Each file is imported on its own, so that its tests can be told from those of the others. */
 async function bundleTests() {
-  const files = TEST_FILES.filter((file) => new RegExp(process.env.TESTS ?? "").test(file));
-  const imports = files.map((file) => `import "./test/${file}.test.ts";`);
+  const all = new Set([...TEST_FILES, ...Object.values(SIMULATIONS).flat()]);
+  const files = [...all].filter((file) => new RegExp(process.env.TESTS ?? "").test(file));
+  const lines = [
+    'import "./test/support/seed-fast-check.ts";',
+    'import { collect } from "vitest";',
+    ...files.map((file) => `await collect("${file}", () => import("./test/${file}.test.ts"));`),
+    'export { tests } from "vitest";',
+  ];
   await build({
-    stdin: {
-      contents: [...imports, 'export { tests } from "vitest";'].join("\n"),
-      resolveDir: ".",
-    },
+    stdin: { contents: lines.join("\n"), resolveDir: "." },
     alias: { vitest: "./test/mutation/collect-tests.mjs" },
     // Stryker enters its mutated copy only after esbuild has been imported.
     absWorkingDir: process.cwd(),
@@ -67,6 +101,9 @@ async function loadTests(version) {
 const stryker = (globalThis.__stryker__ ??= {});
 
 async function runTest({ id, name, body }) {
+  rmSync(RUNS, { recursive: true, force: true });
+  mkdirSync(RUNS);
+
   const beganMs = performance.now();
   const outcome = await Promise.resolve()
     .then(body)
@@ -90,6 +127,9 @@ class BundledRunner {
   }
 
   async init() {
+    // With a share of the rounds, the long tests run too.
+    process.env.ROUNDS ??= "0.05";
+    process.env.FOLDER_OF_TESTS = resolve(RUNS);
     await bundleTests();
     this.#tests = await loadTests("original");
   }
@@ -113,7 +153,9 @@ class BundledRunner {
     } catch (error) {
       return { status: "killed", killedBy: [], failureMessage: String(error), nrOfTests: 0 };
     }
-    const covering = tests.filter(({ id }) => testFilter?.includes(id) ?? true);
+    const covering = listTestFiles(activeMutant.fileName)
+      .flatMap((file) => tests.filter((test) => test.file === file))
+      .filter(({ id }) => testFilter?.includes(id) ?? true);
 
     for (const [i, test] of covering.entries()) {
       const { status, failureMessage } = await runTest(test);

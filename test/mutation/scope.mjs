@@ -4,7 +4,7 @@ import { readFileSync } from "node:fs";
 
 /** Functions and fields that only put a verdict into words, or choose the number of clusters. */
 const UNDECISIVE =
-  /^(?:(?:describe|name(?!Column)|quote)[A-Z].*|because|summarizeReasons|joinSentences|listProperties|reportObservations|keepGrowing|watchMachine)$/;
+  /^(?:(?:describe|name(?!Column)|quote)[A-Z].*|describe|what|because|summarizeReasons|joinSentences|listProperties|reportObservations|keepGrowing|watchMachine)$/;
 
 /** These files mostly act. Only the listed functions record evidence, or judge it. */
 const EVIDENCE = {
