@@ -4,15 +4,14 @@
  * completely.
  *
  * Each level says what must happen before what, once it is known which version of a key came after
- * which:
+ * which. Let the transaction u write a version, v write the next one, and r read that of u:
  *
- * | level                       | u's version is followed by v's | r read u's version, v's came
- * next | | --------------------------- | ------------------------------ |
- * --------------------------------- | | serializable                | u before v
- * | r before v                        | | snapshot isolation          | u commits before v begins
- * | r begins before v commits         | | prefix                      | u commits before v commits
- * | r begins before v commits         | | parallel snapshot isolation | v sees u
- * | r sees nothing that saw v         |
+ * | level                       | the two writers            | the reader and the next writer |
+ * | --------------------------- | -------------------------- | ------------------------------ |
+ * | serializable                | u before v                 | r before v                     |
+ * | snapshot isolation          | u commits before v begins  | r begins before v commits      |
+ * | prefix                      | u commits before v commits | r begins before v commits      |
+ * | parallel snapshot isolation | v sees u                   | r sees nothing that saw v      |
  *
  * The history has the level exactly if the versions can be ordered so that this is acyclic (Cerone
  * and Gotsman, "Analysing snapshot isolation", JACM 2018; for registers that is the polygraph of
