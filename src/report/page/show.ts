@@ -58,29 +58,123 @@ const element = (id: string): HTMLElement => document.getElementById(id) as HTML
 const fill = (id: string, content: Html): void => void (element(id).innerHTML = content.markup);
 
 /** Draws the page, and connects its controls, keys and address to the view. */
-export const showPage = async ({ payload, table }: PageData): Promise<void> => {
-  const operations = readOperations(table, payload);
-  const bounds: Bounds = {
-    seconds: payload.seconds,
-    violations: payload.violations.length,
-    find: operations.find,
-    eventOf: (position) => operations.invoked[position]!,
-  };
-  const timeline = new Timeline(payload, operations);
-  let view: View = readAddress(location.hash, bounds);
-  let frame = 0;
-  let panelTimer: ReturnType<typeof setTimeout> | undefined;
+export const showPage = async (data: PageData): Promise<void> => {
+  const page = new Page(data);
+  const help = createHelp();
+  listenToClicks(page);
+  markNames(element("report"));
+  listenToShortcuts(page, help);
+  listenToTabKeys(page);
+  listenToTimeline(page);
 
-  const zoomTo = (from: number, to: number): void => change({ from, to });
-  const redrawPlots = showPlots({ payload, operations, view: () => view, zoomTo });
+  if (page.view.violation > 0) page.fillVerdict();
+  page.showAll();
+  followBrowser(page);
+  document.documentElement.dataset["timeline"] = "drawn";
+};
 
-  const draw = (): void => {
-    frame = 0;
-    timeline.draw(view);
-  };
-  const redraw = (): void => void (frame ||= requestAnimationFrame(draw));
+/** The view, and the parts of the page that are drawn from it. */
+class Page {
+  readonly payload: PageData["payload"];
+  readonly operations: Operations;
+  readonly timeline: Timeline;
+  view: View;
+  readonly #bounds: Bounds;
+  readonly #redrawPlots: () => void;
+  /** The animation frame in which the timeline will be drawn, or 0 if none is requested. */
+  #frame = 0;
+  #panelTimer: ReturnType<typeof setTimeout> | undefined;
 
-  const fillPicture = (): void => {
+  constructor({ payload, table }: PageData) {
+    const operations = readOperations(table, payload);
+    this.payload = payload;
+    this.operations = operations;
+    this.#bounds = {
+      seconds: payload.seconds,
+      violations: payload.violations.length,
+      find: operations.find,
+      eventOf: (position) => operations.invoked[position]!,
+    };
+    this.timeline = new Timeline(payload, operations);
+    this.view = readAddress(location.hash, this.#bounds);
+    this.#redrawPlots = showPlots({
+      payload,
+      operations,
+      view: () => this.view,
+      zoomTo: (from, to) => this.change({ from, to }),
+    });
+  }
+
+  /** Changes a part of the view, and updates what depends on that part. */
+  change(part: Partial<View>): void {
+    const before = this.view;
+    const next = { ...before, ...part };
+    const view = { ...next, ...clampRange(next.from, next.to, this.payload.seconds) };
+    this.view = view;
+    const isSame = (...names: readonly (keyof View)[]): boolean =>
+      names.every((name) => view[name] === before[name]);
+
+    if (!isSame("rows")) this.timeline.layOut(view);
+    if (!isSame("violation")) {
+      this.fillVerdict();
+      this.#fillPicture();
+    }
+    fillControls(this);
+
+    const dependsOnRange =
+      view.tab === "operations" || (view.tab === "why" && view.selected === null);
+    if (!isSame("tab", "selected", "violation")) {
+      this.#fillPanel();
+    } else if (dependsOnRange && !isSame("from", "to", "only")) {
+      clearTimeout(this.#panelTimer);
+      this.#panelTimer = setTimeout(() => this.#fillPanel(), PANEL_REST_MS);
+    }
+
+    if (this.#frame === 0) this.#frame = requestAnimationFrame(() => this.#drawTimeline());
+    if (!isSame("from", "to", "only")) this.#redrawPlots();
+
+    try {
+      history.replaceState(null, "", `#${writeAddress(view, this.#bounds)}`);
+    } catch {
+      // Browsers limit how often the address may change; the next change writes it.
+    }
+  }
+
+  showAll(): void {
+    this.timeline.layOut(this.view);
+    this.#fillPicture();
+    fillControls(this);
+    this.#fillPanel();
+    this.#drawTimeline();
+    this.#redrawPlots();
+  }
+
+  /** Draws again what depends on the width of the page. */
+  followWidth(): void {
+    this.timeline.layOut(this.view);
+    this.#fillPicture();
+    this.#drawTimeline();
+    this.#redrawPlots();
+  }
+
+  /** Shows the view that the address names. */
+  followAddress(): void {
+    this.view = readAddress(location.hash, this.#bounds);
+    this.fillVerdict();
+    this.showAll();
+  }
+
+  fillVerdict(): void {
+    fill("verdict", renderVerdict(this.payload, this.view.violation));
+  }
+
+  #drawTimeline(): void {
+    this.#frame = 0;
+    this.timeline.draw(this.view);
+  }
+
+  #fillPicture(): void {
+    const { payload, view } = this;
     const chosen = payload.violations[view.violation];
     if (chosen === undefined) return;
 
@@ -89,225 +183,217 @@ export const showPage = async ({ payload, table }: PageData): Promise<void> => {
     element("example-note").textContent = note;
     const width = Math.floor(element("picture").clientWidth);
     if (width > 0) fill("picture", renderExample(payload, view.violation, width));
-  };
+  }
 
-  const fillPanel = (): void => {
+  #fillPanel(): void {
+    const { payload, operations, view } = this;
     element("report").classList.toggle("selected", view.selected !== null);
     fill("tabs", renderTabs(view, payload));
     fill("details", renderPanel(view, { payload, operations }));
-  };
+  }
+}
 
-  const fillControls = (): void => {
-    const count = payload.violations.length;
-    if (count > 1) {
-      fill(
-        "pager",
-        html`<button type="button" data-step="-1" aria-label="Previous violation">‹</button>${view.violation + 1} of ${count}<button type="button" data-step="1" aria-label="Next violation">›</button>`,
-      );
-    }
-
-    // Rows by node or key are offered only if there are at least two nodes or keys. The first entry
-    // of each list of names does not count, because it stands for "none".
-    const groups = ROWS.filter(([kind]) => {
-      if (kind === "client") return true;
-      const names = kind === "node" ? operations.nodes : operations.keys;
-      return names.length > 2 && names.length <= ROWS_MAX;
-    });
+/** Fills in the buttons around the timeline and the plots, and the range that they show. */
+function fillControls({ payload, operations, view }: Page): void {
+  const count = payload.violations.length;
+  if (count > 1) {
     fill(
-      "rows",
-      html`${groups.map(([kind, name]) => html`<button type="button" data-rows="${kind}" aria-pressed="${String(kind === view.rows)}">${name}</button>`)}`,
+      "pager",
+      html`<button type="button" data-step="-1" aria-label="Previous violation">‹</button>${view.violation + 1} of ${count}<button type="button" data-step="1" aria-label="Next violation">›</button>`,
     );
+  }
 
-    const zoomButtons = html`<button type="button" data-zoom="0 ${payload.seconds}">Whole run</button><button type="button" data-scale="2" aria-label="Zoom out">−</button><button type="button" data-scale="0.5" aria-label="Zoom in">+</button>`;
-    fill(
-      "zoom",
-      html`${count === 0 ? null : html`<button type="button" data-step="0">Violation</button>`}${zoomButtons}`,
-    );
-    fill(
-      "filters",
-      html`${Object.entries(view.only).map(([kind, value]) => html`<button type="button" data-${kind}="${value}" aria-label="Remove the filter ${kind} ${value}">${kind === "client" ? `client ${value}` : value} ×</button>`)}`,
-    );
+  // Rows by node or key are offered only if there are at least two nodes or keys. The first entry
+  // of each list of names does not count, because it stands for "none".
+  const groups = ROWS.filter(([kind]) => {
+    if (kind === "client") return true;
+    const names = kind === "node" ? operations.nodes : operations.keys;
+    return names.length > 2 && names.length <= ROWS_MAX;
+  });
+  fill(
+    "rows",
+    html`${groups.map(([kind, name]) => html`<button type="button" data-rows="${kind}" aria-pressed="${String(kind === view.rows)}">${name}</button>`)}`,
+  );
 
-    const showsAllTime = view.from <= 0 && view.to >= payload.seconds;
-    element("range").textContent = showsAllTime
-      ? `whole run, ${formatTime(payload.seconds * 1e9, 1)}`
-      : `${formatTime(view.from * 1e9)} to ${formatTime(view.to * 1e9)} (${formatDuration((view.to - view.from) * 1000)})`;
+  const zoomButtons = html`<button type="button" data-zoom="0 ${payload.seconds}">Whole run</button><button type="button" data-scale="2" aria-label="Zoom out">−</button><button type="button" data-scale="0.5" aria-label="Zoom in">+</button>`;
+  fill(
+    "zoom",
+    html`${count === 0 ? null : html`<button type="button" data-step="0">Violation</button>`}${zoomButtons}`,
+  );
+  fill(
+    "filters",
+    html`${Object.entries(view.only).map(([kind, value]) => html`<button type="button" data-${kind}="${value}" aria-label="Remove the filter ${kind} ${value}">${kind === "client" ? `client ${value}` : value} ×</button>`)}`,
+  );
 
-    if (payload.span === null) return;
-    const filters = Object.entries(view.only).map(
-      ([kind, value]) => `, only ${kind} ${escapeInvisible(value)}`,
-    );
-    element("plots-range").textContent = `${element("range").textContent}${filters.join("")}`;
-    fill("plots-zoom", zoomButtons);
-  };
+  const showsWholeRun = view.from <= 0 && view.to >= payload.seconds;
+  element("range").textContent = showsWholeRun
+    ? `whole run, ${formatTime(payload.seconds * 1e9, 1)}`
+    : `${formatTime(view.from * 1e9)} to ${formatTime(view.to * 1e9)} (${formatDuration((view.to - view.from) * 1000)})`;
 
-  /** Changes a part of the view, and updates what depends on that part. */
-  const change = (part: Partial<View>): void => {
-    const before = view;
-    const next = { ...view, ...part };
-    view = { ...next, ...clampRange(next.from, next.to, payload.seconds) };
-    const isSame = (...names: readonly (keyof View)[]): boolean =>
-      names.every((name) => view[name] === before[name]);
+  if (payload.span === null) return;
+  const filters = Object.entries(view.only).map(
+    ([kind, value]) => `, only ${kind} ${escapeInvisible(value)}`,
+  );
+  element("plots-range").textContent = `${element("range").textContent}${filters.join("")}`;
+  fill("plots-zoom", zoomButtons);
+}
 
-    if (!isSame("rows")) timeline.layOut(view);
-    if (!isSame("violation")) {
-      fill("verdict", renderVerdict(payload, view.violation));
-      fillPicture();
-    }
-    fillControls();
+/** Selects the operation at this position, and brings it into the range. Null selects nothing. */
+function select(page: Page, position: number | null): void {
+  if (position === null) return page.change({ selected: null });
 
-    const dependsOnRange =
-      view.tab === "operations" || (view.tab === "why" && view.selected === null);
-    if (!isSame("tab", "selected", "violation")) {
-      fillPanel();
-    } else if (dependsOnRange && !isSame("from", "to", "only")) {
-      clearTimeout(panelTimer);
-      panelTimer = setTimeout(fillPanel, PANEL_REST_MS);
-    }
+  const { operations, view } = page;
+  const start = operations.start[position]!;
+  const width = view.to - view.from;
+  const isOutside = start < view.from || start > view.to;
+  page.change({
+    selected: { kind: "operation", position },
+    tab: "why",
+    ...(isOutside ? { from: start - width / 2, to: start + width / 2 } : {}),
+  });
+  element("announce").textContent =
+    `Client ${operations.process[position]!}, ${operations.text(position)}, ${formatTime(start * 1e9)}`;
+}
 
-    redraw();
-    if (!isSame("from", "to", "only")) redrawPlots();
+function goToViolation(page: Page, position: number): void {
+  const { payload, operations } = page;
+  const count = payload.violations.length;
+  if (count === 0) return;
 
-    try {
-      history.replaceState(null, "", `#${writeAddress(view, bounds)}`);
-    } catch {
-      // Browsers limit how often the address may change; the next change writes it.
-    }
-  };
+  const chosen = (position + count) % count;
+  const { violation } = payload.violations[chosen]!;
+  const positions = violation.operations.flatMap((event) => operations.find(event) ?? []);
+  const from = Math.min(violation.time / 1e9, ...positions.map((i) => operations.start[i]!));
+  const to = Math.max(
+    violation.time / 1e9,
+    ...positions.map((i) => operations.start[i]! + operations.duration[i]!),
+  );
+  const margin = Math.max(0.0005, (to - from) * MARGIN);
+  page.change({
+    violation: chosen,
+    selected: null,
+    tab: "why",
+    from: from - margin,
+    to: to + margin,
+  });
+}
 
-  const select = (position: number | null): void => {
-    if (position === null) return change({ selected: null });
+function selectFault(page: Page, id: string): void {
+  const fault = page.payload.faults.find((each) => each.id === id);
+  if (fault === undefined) return;
 
-    const start = operations.start[position]!;
-    const width = view.to - view.from;
-    const isOutside = start < view.from || start > view.to;
-    change({
-      selected: { kind: "operation", position },
-      tab: "why",
-      ...(isOutside ? { from: start - width / 2, to: start + width / 2 } : {}),
-    });
-    element("announce").textContent =
-      `Client ${operations.process[position]!}, ${operations.text(position)}, ${formatTime(start * 1e9)}`;
-  };
+  const margin = (fault.to - fault.from) * MARGIN;
+  page.change({
+    selected: { kind: "fault", id },
+    tab: "why",
+    from: fault.from - margin,
+    to: fault.to + margin,
+  });
+}
 
-  const goToViolation = (position: number): void => {
-    const count = payload.violations.length;
-    if (count === 0) return;
+function toggleFilter(page: Page, kind: RowKind, value: string): void {
+  const { [kind]: old, ...others } = page.view.only;
+  page.change({ only: old === value ? others : { ...others, [kind]: value } });
+}
 
-    const chosen = (position + count) % count;
-    const { violation } = payload.violations[chosen]!;
-    const positions = violation.operations.flatMap((event) => operations.find(event) ?? []);
-    const from = Math.min(violation.time / 1e9, ...positions.map((i) => operations.start[i]!));
-    const to = Math.max(
-      violation.time / 1e9,
-      ...positions.map((i) => operations.start[i]! + operations.duration[i]!),
-    );
-    const margin = Math.max(0.0005, (to - from) * MARGIN);
-    change({ violation: chosen, selected: null, tab: "why", from: from - margin, to: to + margin });
-  };
+/** Multiplies the length of the range by `factor`. The time `around` stays in its place. */
+function zoom(page: Page, factor: number, around = (page.view.from + page.view.to) / 2): void {
+  const { from, to } = page.view;
+  page.change({ from: around - (around - from) * factor, to: around + (to - around) * factor });
+}
 
-  const toggleFilter = (kind: RowKind, value: string): void => {
-    const { [kind]: old, ...others } = view.only;
-    change({ only: old === value ? others : { ...others, [kind]: value } });
-  };
+function pan(page: Page, seconds: number): void {
+  const { view, payload } = page;
+  page.change(clampRange(view.from + seconds, view.to + seconds, payload.seconds));
+}
 
-  const zoom = (factor: number, around = (view.from + view.to) / 2): void =>
-    change({
-      from: around - (around - view.from) * factor,
-      to: around + (view.to - around) * factor,
-    });
+/** Selects the next or previous operation in the same row, or pans if no operation is selected. */
+function move(page: Page, direction: number): void {
+  const { operations, view } = page;
+  if (view.selected?.kind !== "operation") {
+    return pan(page, (view.to - view.from) * (direction * KEY_PAN));
+  }
 
-  const selectFault = (id: string): void => {
-    const fault = payload.faults.find((each) => each.id === id);
-    if (fault === undefined) return;
+  const { position } = view.selected;
+  const columns = { client: operations.thread, node: operations.node, key: operations.key };
+  const column = columns[view.rows];
+  for (let i = position + direction; i >= 0 && i < operations.count; i += direction) {
+    if (column[i] === column[position]) return select(page, i);
+  }
+}
 
-    const margin = (fault.to - fault.from) * MARGIN;
-    change({
-      selected: { kind: "fault", id },
-      tab: "why",
-      from: fault.from - margin,
-      to: fault.to + margin,
-    });
-  };
-
+function listenToClicks(page: Page): void {
+  const { payload, operations } = page;
   /** The handler for a click on an element with the attribute `data-NAME`, by that name. */
   const handlers: { readonly [name: string]: (value: string, target: HTMLElement) => void } = {
-    operation: (event) => select(operations.find(Number(event))),
-    fault: selectFault,
-    client: (value) => toggleFilter("client", value),
-    node: (value) => toggleFilter("node", value),
-    key: (value) => toggleFilter("key", value),
-    tab: (value) => change({ tab: TABS.find((each) => each === value) ?? "why", selected: null }),
-    rows: (value) => change({ rows: ROWS.find(([kind]) => kind === value)?.[0] ?? "client" }),
-    violation: (value) => goToViolation(Number(value)),
-    step: (value) => goToViolation(view.violation + Number(value)),
-    scale: (value) => zoom(Number(value)),
+    operation: (event) => select(page, operations.find(Number(event))),
+    fault: (id) => selectFault(page, id),
+    client: (value) => toggleFilter(page, "client", value),
+    node: (value) => toggleFilter(page, "node", value),
+    key: (value) => toggleFilter(page, "key", value),
+    tab: (value) =>
+      page.change({ tab: TABS.find((each) => each === value) ?? "why", selected: null }),
+    rows: (value) => page.change({ rows: ROWS.find(([kind]) => kind === value)?.[0] ?? "client" }),
+    violation: (value) => goToViolation(page, Number(value)),
+    step: (value) => goToViolation(page, page.view.violation + Number(value)),
+    scale: (value) => zoom(page, Number(value)),
     zoom: (value) => {
       const [from = 0, to = payload.seconds] = value.split(" ").map(Number);
-      change({ from, to });
+      page.change({ from, to });
     },
-    back: () => change({ selected: null }),
+    back: () => page.change({ selected: null }),
     copy: (what, target) =>
       void copy(what === "link" ? location.href : (payload.command ?? ""), target),
   };
 
-  const CONTROL_SELECTOR = Object.keys(handlers)
+  const selector = Object.keys(handlers)
     .map((name) => `[data-${name}]`)
     .join(",");
   element("report").addEventListener("click", ({ target }) => {
     const control =
-      target instanceof Element ? target.closest<HTMLElement | SVGElement>(CONTROL_SELECTOR) : null;
+      target instanceof Element ? target.closest<HTMLElement | SVGElement>(selector) : null;
     const [name, value] =
       Object.entries(control?.dataset ?? {}).find(([each]) => each in handlers) ?? [];
     if (control !== null && name !== undefined) {
       handlers[name]?.(value ?? "", control as HTMLElement);
     }
   });
-  markNames(element("report"));
+}
 
+/** Fills the dialog that lists the keys, and connects its button. */
+function createHelp(): HTMLDialogElement {
   const help = element("shortcuts") as HTMLDialogElement;
   fill(
     "shortcuts",
     html`<dl>${KEYS.map(([key, meaning]) => html`<dt>${key}</dt><dd>${meaning}</dd>`)}</dl><form method="dialog" class="actions"><button>Close</button></form>`,
   );
   element("help").addEventListener("click", () => help.showModal());
+  return help;
+}
 
-  const plot = element("plot") as HTMLCanvasElement;
-  /** Selects the next or previous operation in the same row. */
-  const stepFrom = (position: number, direction: number): void => {
-    const columns = { client: operations.thread, node: operations.node, key: operations.key };
-    const column = columns[view.rows];
-    for (let i = position + direction; i >= 0 && i < operations.count; i += direction) {
-      if (column[i] === column[position]) return select(i);
-    }
-  };
-  const pan = (share: number): void => {
-    const by = (view.to - view.from) * share;
-    change(clampRange(view.from + by, view.to + by, payload.seconds));
-  };
-  const move = (direction: number): void =>
-    view.selected?.kind === "operation"
-      ? stepFrom(view.selected.position, direction)
-      : pan(direction * KEY_PAN);
-
+function listenToShortcuts(page: Page, help: HTMLDialogElement): void {
+  const { payload, operations } = page;
   const shortcuts: { readonly [key: string]: () => void } = {
-    ArrowLeft: () => move(-1),
-    ArrowRight: () => move(1),
-    "+": () => zoom(KEY_ZOOM),
-    "=": () => zoom(KEY_ZOOM),
-    "-": () => zoom(1 / KEY_ZOOM),
-    "0": () => change({ from: 0, to: payload.seconds }),
-    n: () => goToViolation(view.violation + 1),
-    p: () => goToViolation(view.violation - 1),
-    c: () => change({ rows: "client" }),
-    d: () => change({ rows: "node" }),
-    k: () => change({ rows: "key" }),
+    ArrowLeft: () => move(page, -1),
+    ArrowRight: () => move(page, 1),
+    "+": () => zoom(page, KEY_ZOOM),
+    "=": () => zoom(page, KEY_ZOOM),
+    "-": () => zoom(page, 1 / KEY_ZOOM),
+    "0": () => page.change({ from: 0, to: payload.seconds }),
+    n: () => goToViolation(page, page.view.violation + 1),
+    p: () => goToViolation(page, page.view.violation - 1),
+    c: () => page.change({ rows: "client" }),
+    d: () => page.change({ rows: "node" }),
+    k: () => page.change({ rows: "key" }),
     Enter: () =>
-      select(Math.min(operations.count - 1, operations.firstFrom((view.from + view.to) / 2))),
+      select(
+        page,
+        Math.min(operations.count - 1, operations.firstFrom((page.view.from + page.view.to) / 2)),
+      ),
     "?": () => help.showModal(),
   };
 
-  plot.addEventListener("keydown", (event) => {
+  element("plot").addEventListener("keydown", (event) => {
     const act = event.ctrlKey || event.metaKey || event.altKey ? undefined : shortcuts[event.key];
     if (act === undefined) return;
     event.preventDefault();
@@ -316,78 +402,62 @@ export const showPage = async ({ payload, table }: PageData): Promise<void> => {
 
   addEventListener("keydown", ({ key }) => {
     if (key !== "Escape" || help.open) return;
-    change(view.selected === null ? { only: {} } : { selected: null });
+    page.change(page.view.selected === null ? { only: {} } : { selected: null });
   });
+}
 
+/** The arrow keys go from tab to tab. */
+function listenToTabKeys(page: Page): void {
   element("tabs").addEventListener("keydown", (event) => {
     const direction = { ArrowLeft: -1, ArrowRight: 1 }[event.key];
     if (direction === undefined) return;
 
     const tabs = [...element("tabs").querySelectorAll<HTMLElement>("[role=tab]")];
-    const current = tabs.findIndex((tab) => tab.dataset["tab"] === view.tab);
+    const current = tabs.findIndex((tab) => tab.dataset["tab"] === page.view.tab);
     const next = (current + direction + tabs.length) % tabs.length;
-    change({
+    page.change({
       tab: TABS.find((each) => each === tabs[next]?.dataset["tab"]) ?? "why",
       selected: null,
     });
     element("tabs").querySelector<HTMLElement>("[aria-selected=true]")?.focus();
   });
+}
 
+function listenToTimeline(page: Page): void {
   listenToPointer({
-    timeline,
-    seconds: payload.seconds,
-    view: () => view,
-    zoomTo,
-    zoom,
-    pan: (by) => change(clampRange(view.from + by, view.to + by, payload.seconds)),
+    timeline: page.timeline,
+    seconds: page.payload.seconds,
+    view: () => page.view,
+    zoomTo: (from, to) => page.change({ from, to }),
+    zoom: (factor, around) => zoom(page, factor, around),
+    pan: (seconds) => pan(page, seconds),
     choose: (hit) => {
-      if (hit === null || "text" in hit) return select(null);
-      return "fault" in hit ? selectFault(hit.fault.id) : select(hit.operation);
+      if (hit === null || "text" in hit) return select(page, null);
+      return "fault" in hit ? selectFault(page, hit.fault.id) : select(page, hit.operation);
     },
-    describe: (hit) => describeHit(hit, operations),
+    describe: (hit) => describeHit(hit, page.operations),
   });
+}
 
-  const showAll = (): void => {
-    timeline.layOut(view);
-    fillPicture();
-    fillControls();
-    fillPanel();
-    draw();
-    redrawPlots();
-  };
-  if (view.violation > 0) fill("verdict", renderVerdict(payload, view.violation));
-  showAll();
-
-  const followSize = new ResizeObserver(() => {
-    timeline.layOut(view);
-    fillPicture();
-    draw();
-    redrawPlots();
-  });
+/** Draws the page again when its width, its address or its theme changes, and for printing. */
+function followBrowser(page: Page): void {
   // This element has the width of the lanes but no height, so `layOut`, which changes the height of
   // the lanes, does not trigger the observer again.
-  followSize.observe(element("heads"));
+  new ResizeObserver(() => page.followWidth()).observe(element("heads"));
 
-  const followAddress = (): void => {
-    view = readAddress(location.hash, bounds);
-    fill("verdict", renderVerdict(payload, view.violation));
-    showAll();
-  };
-  addEventListener("hashchange", followAddress);
-  matchMedia("(prefers-color-scheme: dark)").addEventListener("change", showAll);
+  addEventListener("hashchange", () => page.followAddress());
+  matchMedia("(prefers-color-scheme: dark)").addEventListener("change", () => page.showAll());
 
   // The page is printed in the light theme.
   const root = document.documentElement;
   const print = (isPrinting: boolean): void => {
     if (isPrinting) root.dataset["theme"] = "light";
     else delete root.dataset["theme"];
-    showAll();
+    page.showAll();
   };
   addEventListener("beforeprint", () => print(true));
   addEventListener("afterprint", () => print(false));
-
-  root.dataset["timeline"] = "drawn";
-};
+}
 
 /** The tip for what is under the pointer. */
 function describeHit(hit: Hit, operations: Operations): string | null {
