@@ -11,7 +11,7 @@ import { errorMessage } from "../checker/base/text.js";
 import { nameFault, type TimedFault } from "./fault.js";
 import { Injector, type InjectorOptions } from "./inject/injector.js";
 import { stopsNodes } from "./schedule/draw-faults.js";
-import type { FaultDetails, System } from "./system.js";
+import type { FaultDetails, InjectionResult, System } from "./system.js";
 import { REAL_TIME, type Time } from "./time.js";
 import { sleepUntil } from "./timeout.js";
 
@@ -98,178 +98,232 @@ export async function runSchedule(options: RunScheduleOptions): Promise<Schedule
   return { outcomes, ...(await revertAll()) };
 }
 
-/**
- * Runs faults that are given one by one. In the result, `run` resolves when its fault is reverted,
- * which its signal can bring about early. `revertAll` must follow when no fault runs any more, and
- * throws what a callback has thrown.
- */
-export function createFaultRunner(options: Omit<RunScheduleOptions, "schedule">) {
-  const { system } = options;
-  const time = options.injector?.time ?? REAL_TIME;
-  const startMs = options.startedAt ?? time.nowMs();
-  const injector = new Injector(system, options.injector);
-  const stop = new AbortController();
-  const errors: string[] = [];
-  const thrown: unknown[] = [];
+type FaultRunnerOptions = Omit<RunScheduleOptions, "schedule">;
 
-  // An error of a callback ends the schedule, and is thrown when everything is reverted.
-  const guard = <T>(callback: () => T): T | undefined => {
-    try {
-      return callback();
-    } catch (error) {
-      thrown.push(error);
-      stop.abort();
-      return undefined;
-    }
+/** Runs faults that are given one by one. */
+export interface FaultRunner {
+  /** Resolves when the fault is reverted, which `reverting` can bring about early. */
+  readonly run: (timed: TimedFault, reverting?: AbortSignal) => Promise<FaultOutcome>;
+  /** Must follow when no fault runs any more. Throws what a callback has thrown. */
+  readonly revertAll: () => Promise<Omit<ScheduleResult, "outcomes">>;
+}
+
+export function createFaultRunner(options: FaultRunnerOptions): FaultRunner {
+  const faults = new RunningFaults(options);
+  return {
+    run: (timed, reverting) => faults.run(timed, reverting),
+    revertAll: () => faults.revertAll(),
   };
-  const emit = (event: ScheduleEvent): void => guard(() => options.onEvent(event));
+}
 
-  const waitingForWrite = new Set<AbortController>();
-  options.watchWrites?.(() => {
-    for (const waiting of waitingForWrite) waiting.abort();
-  });
+/** What the faults of one schedule share, and the steps that each of them goes through. */
+class RunningFaults {
+  readonly #options: FaultRunnerOptions;
+  readonly #time: Time;
+  readonly #startMs: number;
+  readonly #injector: Injector;
+  readonly #stop = new AbortController();
+  readonly #errors: string[] = [];
+  readonly #thrown: unknown[] = [];
+  readonly #waitingForWrite = new Set<AbortController>();
+  /** The controller of each removal of a member is aborted when that fault is over. */
+  readonly #removals = new Map<TimedFault, AbortController>();
 
-  /** Resolves with false if no write was acknowledged in time. */
-  const waitForWrite = async (untilMs: number, ended: AbortSignal): Promise<boolean> => {
-    const written = new AbortController();
-    waitingForWrite.add(written);
-    await sleepUntil(untilMs, AbortSignal.any([ended, written.signal]), time);
-    waitingForWrite.delete(written);
-    return written.signal.aborted;
-  };
+  constructor(options: FaultRunnerOptions) {
+    this.#options = options;
+    this.#time = options.injector?.time ?? REAL_TIME;
+    this.#startMs = options.startedAt ?? this.#time.nowMs();
+    this.#injector = new Injector(options.system, options.injector);
+    options.watchWrites?.(() => {
+      for (const waiting of this.#waitingForWrite) waiting.abort();
+    });
+  }
 
-  // The controller of each removal of a member is aborted when that fault is over.
-  const removals = new Map<TimedFault, AbortController>();
+  run(timed: TimedFault, reverting?: AbortSignal): Promise<FaultOutcome> {
+    const signals = [this.#stop.signal, this.#options.signal, reverting];
+    const ended = AbortSignal.any(signals.filter((one) => one !== undefined));
+    if (timed.fault.f === "remove") this.#removals.set(timed, new AbortController());
+    return this.#runSteps(timed, ended).finally(() => this.#removals.get(timed)?.abort());
+  }
 
-  /**
-   * A database may take seconds to change its members. Nodes that go down meanwhile could leave it
-   * without a majority for good, which the schedule did not ask for. Resolves with a removal that
-   * should have ended before `atMs`, and has not by `untilMs`.
-   */
-  const findOverdueRemoval = async (
-    atMs: number,
-    untilMs: number,
-    ended: AbortSignal,
-  ): Promise<string | null> => {
-    for (const [removal, { signal }] of removals) {
-      const overlapsByPlan = removal.atMs + removal.forMs > atMs || removal.atMs === atMs;
-      if (overlapsByPlan || signal.aborted) continue;
-      await sleepUntil(startMs + untilMs, AbortSignal.any([ended, signal]), time);
-      if (!signal.aborted) return removal.id;
-    }
-    return null;
-  };
+  async revertAll(): Promise<Omit<ScheduleResult, "outcomes">> {
+    const broken = (await this.#injector.revertAll()).map(errorMessage);
+    if (this.#thrown.length > 0) throw this.#thrown[0];
+    return { errors: this.#errors, broken };
+  }
 
-  const run = async (timed: TimedFault, ended: AbortSignal): Promise<FaultOutcome> => {
+  /** Waits until the fault is due, injects it, holds it, and reverts it. */
+  async #runSteps(timed: TimedFault, ended: AbortSignal): Promise<FaultOutcome> {
     const { id, atMs, forMs, after, withinMs, fault } = timed;
-    const f = nameFault(fault);
-    const notBegun = (evidence: string): FaultOutcome => ({
-      id,
-      f,
-      begun: false,
-      effective: false,
-      evidence,
-    });
+    const time = this.#time;
+    const dueMs = this.#startMs + atMs;
+    const events = new FaultEvents(timed, (event) =>
+      this.#guard(() => this.#options.onEvent(event)),
+    );
 
-    let hasBegun = false;
-    let hasFollowed = false;
-    const describeBegin = (value: FaultDetails): ScheduleEvent => ({
-      id,
-      f,
-      phase: "begin",
-      value: { ...value, ...(hasFollowed && after && { after }) },
-    });
-    const begin = (value: FaultDetails): void => {
-      if (!hasBegun) emit(describeBegin(value));
-      hasBegun = true;
-    };
-
-    // Gives a fault that cannot be injected its two events.
-    const reject = (why: string, mayHaveChanged = false): FaultOutcome => {
-      const isLate = hasBegun && !mayHaveChanged;
-      begin({ nothing: why });
-      emit({
-        id,
-        f,
-        phase: "end",
-        value: { effective: false, evidence: why, ...(isLate && { nothing: why }) },
-      });
-      return notBegun(why);
-    };
-
-    if (!(await sleepUntil(startMs + atMs, ended, time))) {
-      return notBegun("the run ended before the fault began");
+    if (!(await sleepUntil(dueMs, ended, time))) {
+      return events.notBegun("the run ended before the fault began");
     }
-    if (removals.size > 0 && stopsNodes(fault.f)) {
-      const overdue = await findOverdueRemoval(atMs, atMs + forMs, ended);
+    if (this.#removals.size > 0 && stopsNodes(fault.f)) {
+      const overdue = await this.#findOverdueRemoval(timed, ended);
       if (overdue !== null) {
-        return reject(`skipped: the change of members ${overdue} has not ended`);
+        return events.reject(`skipped: the change of members ${overdue} has not ended`);
       }
     }
 
     if (after !== undefined) {
-      const { isReported, what, missed } = {
-        election: {
-          isReported: system.leader !== undefined,
-          what: "its leader",
-          missed: "the leader did not change",
-        },
-        write: {
-          isReported: options.watchWrites !== undefined,
-          what: "writes",
-          missed: "no write was acknowledged",
-        },
-      }[after];
-      if (!isReported) return reject(`unsupported: the system does not report ${what}`);
-      const untilMs = startMs + atMs + (withinMs ?? Infinity);
-      hasFollowed = await (after === "write"
-        ? waitForWrite(untilMs, ended)
-        : waitForNewLeader(system, untilMs, ended, time));
-      if (ended.aborted) return notBegun(`${missed} before the run ended`);
+      const { isReported, what, missed, wait } = this.#findTrigger(after);
+      if (!isReported) return events.reject(`unsupported: the system does not report ${what}`);
+      events.hasFollowedTrigger = await wait(dueMs + (withinMs ?? Infinity), ended);
+      if (ended.aborted) return events.notBegun(`${missed} before the run ended`);
     }
 
-    const beganMs = after === undefined || withinMs !== undefined ? startMs + atMs : time.nowMs();
-    const injected = await injector.inject(fault, begin);
+    const beganMs = after === undefined || withinMs !== undefined ? dueMs : time.nowMs();
+    const injected = await this.#injector.inject(fault, (value) => events.begin(value));
     if (injected.kind !== "done") {
-      if (injected.kind === "failed") errors.push(`${id} ${f}: ${injected.why}`);
-      return reject(`${injected.kind}: ${injected.why}`, injected.kind === "failed");
+      if (injected.kind === "failed") this.#errors.push(`${id} ${events.f}: ${injected.why}`);
+      return events.reject(`${injected.kind}: ${injected.why}`, injected.kind === "failed");
     }
 
-    begin(injected.value);
-    const onRevert = guard(() => options.onHold?.(describeBegin(injected.value)));
+    events.begin(injected.value);
+    const onRevert = this.#guard(() =>
+      this.#options.onHold?.(events.describeBegin(injected.value)),
+    );
     await sleepUntil(beganMs + forMs, ended, time);
 
-    guard(() => onRevert?.());
+    this.#guard(() => onRevert?.());
+    return await this.#revert(injected, events);
+  }
+
+  /** Undoes a fault, and ends it with the evidence of its effect. */
+  async #revert(injected: InjectedFault, events: FaultEvents): Promise<FaultOutcome> {
+    const { id, f } = events;
     const failed = await injected.undo().then(
       () => [],
       (error: unknown) => [errorMessage(error)],
     );
-    errors.push(...failed.map((message) => `${id} ${f}: ${message}`));
+    this.#errors.push(...failed.map((message) => `${id} ${f}: ${message}`));
+
     const evidence = await injected.evidence().catch((error: unknown) => ({
       effective: false,
       evidence: `no evidence: ${errorMessage(error)}`,
     }));
-    emit({
-      id,
-      f,
-      phase: "end",
-      value: { ...evidence, ...(failed.length > 0 ? { errors: failed } : {}) },
-    });
+    events.end({ ...evidence, ...(failed.length > 0 ? { errors: failed } : {}) });
     return { id, f, begun: true, ...evidence };
-  };
+  }
 
-  return {
-    run: (timed: TimedFault, reverting?: AbortSignal): Promise<FaultOutcome> => {
-      const signals = [stop.signal, options.signal, reverting].filter((one) => one !== undefined);
-      if (timed.fault.f === "remove") removals.set(timed, new AbortController());
-      return run(timed, AbortSignal.any(signals)).finally(() => removals.get(timed)?.abort());
-    },
-    revertAll: async (): Promise<Omit<ScheduleResult, "outcomes">> => {
-      const broken = (await injector.revertAll()).map(errorMessage);
-      if (thrown.length > 0) throw thrown[0];
-      return { errors, broken };
-    },
-  };
+  /** An error of a callback ends the schedule, and is thrown when everything is reverted. */
+  #guard<T>(callback: () => T): T | undefined {
+    try {
+      return callback();
+    } catch (error) {
+      this.#thrown.push(error);
+      this.#stop.abort();
+      return undefined;
+    }
+  }
+
+  /**
+   * A database may take seconds to change its members. Nodes that go down meanwhile could leave it
+   * without a majority for good, which the schedule did not ask for. Resolves with a removal that
+   * should have ended before this fault, and has not by the time at which this fault would end.
+   */
+  async #findOverdueRemoval(
+    { atMs, forMs }: TimedFault,
+    ended: AbortSignal,
+  ): Promise<string | null> {
+    const untilMs = this.#startMs + (atMs + forMs);
+    for (const [removal, { signal }] of this.#removals) {
+      const overlapsByPlan = removal.atMs + removal.forMs > atMs || removal.atMs === atMs;
+      if (overlapsByPlan || signal.aborted) continue;
+      await sleepUntil(untilMs, AbortSignal.any([ended, signal]), this.#time);
+      if (!signal.aborted) return removal.id;
+    }
+    return null;
+  }
+
+  #findTrigger(after: NonNullable<TimedFault["after"]>): Trigger {
+    const { system, watchWrites } = this.#options;
+    if (after === "write") {
+      return {
+        isReported: watchWrites !== undefined,
+        what: "writes",
+        missed: "no write was acknowledged",
+        wait: (untilMs, ended) => this.#waitForWrite(untilMs, ended),
+      };
+    }
+    return {
+      isReported: system.leader !== undefined,
+      what: "its leader",
+      missed: "the leader did not change",
+      wait: (untilMs, ended) => waitForNewLeader(system, untilMs, ended, this.#time),
+    };
+  }
+
+  async #waitForWrite(untilMs: number, ended: AbortSignal): Promise<boolean> {
+    const written = new AbortController();
+    this.#waitingForWrite.add(written);
+    await sleepUntil(untilMs, AbortSignal.any([ended, written.signal]), this.#time);
+    this.#waitingForWrite.delete(written);
+    return written.signal.aborted;
+  }
+}
+
+type InjectedFault = Extract<InjectionResult, { kind: "done" }>;
+
+/** An event that a fault waits for. */
+interface Trigger {
+  /** Whether the system reports such events. `what` names what it would have to report. */
+  readonly isReported: boolean;
+  readonly what: string;
+  /** Says that the event did not happen. */
+  readonly missed: string;
+  /** Resolves with whether the event happened in time. */
+  readonly wait: (untilMs: number, ended: AbortSignal) => Promise<boolean>;
+}
+
+/** Emits the begin event of one fault at most once, and then its end event. */
+class FaultEvents {
+  readonly id: string;
+  readonly f: string;
+  /** Whether the event that the fault waited for has happened. */
+  hasFollowedTrigger = false;
+  readonly #after: TimedFault["after"];
+  readonly #emit: (event: ScheduleEvent) => void;
+  #hasBegun = false;
+
+  constructor({ id, fault, after }: TimedFault, emit: (event: ScheduleEvent) => void) {
+    this.id = id;
+    this.f = nameFault(fault);
+    this.#after = after;
+    this.#emit = emit;
+  }
+
+  describeBegin(value: FaultDetails): ScheduleEvent {
+    const after = this.hasFollowedTrigger ? this.#after : undefined;
+    return { id: this.id, f: this.f, phase: "begin", value: { ...value, ...(after && { after }) } };
+  }
+
+  begin(value: FaultDetails): void {
+    if (!this.#hasBegun) this.#emit(this.describeBegin(value));
+    this.#hasBegun = true;
+  }
+
+  end(value: FaultDetails): void {
+    this.#emit({ id: this.id, f: this.f, phase: "end", value });
+  }
+
+  /** Gives a fault that cannot be injected its two events. */
+  reject(why: string, mayHaveChanged = false): FaultOutcome {
+    const isLate = this.#hasBegun && !mayHaveChanged;
+    this.begin({ nothing: why });
+    this.end({ effective: false, evidence: why, ...(isLate && { nothing: why }) });
+    return this.notBegun(why);
+  }
+
+  notBegun(evidence: string): FaultOutcome {
+    return { id: this.id, f: this.f, begun: false, effective: false, evidence };
+  }
 }
 
 /** Interval between two queries for the leader. */

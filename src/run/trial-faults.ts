@@ -2,7 +2,11 @@
 
 import { findAbsentNodes } from "../../nemesis/absent-nodes.js";
 import { type Fault, listClients, type TimedFault } from "../../nemesis/fault.js";
-import { createFaultRunner, type ScheduleEvent } from "../../nemesis/run-schedule.js";
+import {
+  createFaultRunner,
+  type FaultRunner,
+  type ScheduleEvent,
+} from "../../nemesis/run-schedule.js";
 import { numberOfClient } from "../../nemesis/system.js";
 import { noteChange } from "./changed-nodes.js";
 import { findLeader } from "./find-leader.js";
@@ -21,7 +25,7 @@ export class TrialFaults {
   /** The faults that took effect. */
   readonly effective: Fault[] = [];
   readonly #run: Run;
-  readonly #runner: ReturnType<typeof createFaultRunner>;
+  readonly #runner: FaultRunner;
   readonly #running = new Set<RunningFault>();
   /** The faults since all were last reverted. */
   #injected: TimedFault[] = [];
