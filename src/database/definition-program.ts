@@ -5,7 +5,7 @@ import { connect } from "node:net";
 import { errorMessage } from "../../checker/base/text.js";
 import type { SharedBoundary } from "../../nemesis/host/shared-boundary.js";
 import { type FaultKind, REAL_TIME } from "../../nemesis/index.js";
-import type { Version } from "../../nemesis/system.js";
+import type { Target, Version } from "../../nemesis/system.js";
 import { poll } from "../../nemesis/timeout.js";
 import { ALLOW_MORE_TIME } from "../cluster/explain-not-ready.js";
 import { openExternalHardware } from "../cluster/external-hardware.js";
@@ -72,59 +72,26 @@ interface ExternalProgramOptions {
 }
 
 /** Adapts a definition to `NodeProgram`, through which a cluster starts and inspects its nodes. */
-export function createExternalProgram({
-  database,
-  nodes,
-  cwd,
-  dir,
-  files,
-  clientFiles,
-  seed,
-  warn,
-  log,
-  keyPrefix,
-  faultKinds,
-  addresses,
-}: ExternalProgramOptions): NodeProgram {
-  const { leader, formed, prepare, membership } = database;
+export function createExternalProgram(options: ExternalProgramOptions): NodeProgram {
+  const {
+    database,
+    cwd,
+    dir,
+    files,
+    clientFiles,
+    seed,
+    warn,
+    log,
+    keyPrefix,
+    faultKinds,
+    addresses,
+  } = options;
+  const { formed, prepare, membership } = database;
   const boundary = clientFiles?.boundary;
+  const store: Store = { database, cwd, boundary };
   const config = compileProbes(database.hardware, database.tls);
-  // TLS belongs to the nodes that serve clients. The smoke test checks their certificates, because
-  // it can explain a failure better than a node that never seems to get ready.
-  const servingRole = listNodes(database, "router").length > 0 ? "router" : "replica";
-  const uncheckedTls = database.tls && { ...database.tls, insecure: true };
-  const findTls = (node: string) =>
-    (resolveNode(database, node).role ?? "replica") === servingRole ? uncheckedTls : undefined;
-  // The programs of an image are not trusted, so they do not run as root.
-  const withoutRoot =
-    database.closed !== undefined ||
-    (database.previous?.image !== undefined && !hasContainers(database)) ||
-    (database.image !== undefined && database.bin === undefined);
-
-  /** For each node that has joined again, the members at that time. */
-  const joined = new Map<string, readonly string[]>();
-  const join = (spec: NodeSpec): NodeSpec => {
-    const members = joined.get(spec.name);
-    if (members === undefined) return spec;
-    return {
-      ...spec,
-      isJoining: true,
-      peers: spec.peers.filter(({ name }) => members.includes(name)),
-    };
-  };
-
-  const namedPorts = new Map<string, NodeSpec["ports"]>();
-  const addPorts = <T extends NamedAddress>(node: T): T => ({
-    ...node,
-    ports: namedPorts.get(node.name),
-  });
-  // A node learns its named ports, its data directory and, if it joins again, its current peers.
-  const complete = (spec: NodeSpec): NodeSpec =>
-    join({
-      ...addPorts(spec),
-      dataDir: files?.createDataDir(spec.name) ?? spec.dataDir,
-      peers: spec.peers.map(addPorts),
-    });
+  const launcher = new Launcher(options);
+  const findTls = (node: string) => findUncheckedTls(database, node);
 
   const readyTimeoutMs = database.readyWithin
     ? toMilliseconds(database.readyWithin)
@@ -133,43 +100,10 @@ export function createExternalProgram({
     throw new NodeStartError(problem + ALLOW_MORE_TIME);
   };
 
-  let findLeader: ((nodes: readonly RunningNode[]) => Promise<string | null>) | null;
-  if (leader === undefined) {
-    findLeader = isLeaderFoundByWrites(database)
-      ? findWriter.bind(null, { database, cwd, boundary })
-      : null;
-  } else {
-    findLeader = async () =>
-      typeof leader === "string"
-        ? leader
-        : runForeignCode(ignoreLaterErrors, () => leader(addresses()));
-  }
-
-  /** The parameters of the latest start of each node. */
-  const launched = new Map<string, NodeSpec & { readonly version: Version }>();
-
-  // A cluster that is to be upgraded begins with the previous version.
-  const previous = faultKinds.has("upgrade") ? describePrevious(database) : null;
-  const versions = new Map<string, Version>(
-    nodes.map((name) => [name, previous ? "previous" : "new"]),
-  );
-
   return {
-    launch: (spec, earlier) => {
-      const node = { ...complete(spec), isRestart: earlier !== null };
-      const version = versions.get(node.name)!;
-      launched.set(node.name, { ...node, version });
-      const command = resolveLaunchCommand(version === "new" ? database : previous!, node);
-      const { env = {}, args = [] } = command;
-      // The node may log these values without their names.
-      addSecrets(env);
-      for (const [i, flag] of args.entries()) {
-        if (flag.startsWith("-")) addSecrets({ [flag]: args[i + 1] }, "named");
-      }
-      return { cwd, ...command, withoutRoot, dataDir: node.dataDir };
-    },
+    launch: (spec, earlier) => launcher.launch(spec, earlier !== null),
     afterStart: (spec, signal) =>
-      runAfterStart(database, complete(spec), {
+      runAfterStart(database, launcher.complete(spec), {
         cwd,
         boundary,
         signal,
@@ -185,32 +119,13 @@ export function createExternalProgram({
     expectsLoopback: database.network !== "namespaces",
     readyBy: "polling",
     readyTimeoutMs,
-    // A link accepts connections even when its node is down, so the node is asked directly.
-    isReady: async ({ name, nodeAddress }, timeoutMs) => {
-      const { role, port, ready } = resolveNode(database, name);
-      const listens = role !== "helper" || (port ?? ready) !== undefined;
-      return !listens || isReady(ready ?? "tcp", { ...nodeAddress, tls: findTls(name) }, timeoutMs);
-    },
-    isJoinable: async (at) => {
-      const { role = "replica", container } = resolveNode(database, at.name);
-      // A node with a container is not asked, because Compose does not wait for a leader either.
-      if (database.client !== undefined || role !== "replica" || container !== undefined) {
-        return true;
-      }
-      return acceptsWrite({ database, cwd, boundary }, at);
-    },
-    ports: async (count) => {
-      const { ports: names = [] } = database;
-      const free = [...(await findFreePorts(count * (1 + names.length)))];
-      for (const node of nodes) {
-        namedPorts.set(node, Object.fromEntries(names.map((name) => [name, free.pop()!])));
-      }
-      return nodes.map((node, i) => resolveNode(database, node).port ?? free[i]!);
-    },
+    isReady: (node, timeoutMs) => isNodeReady(database, node, timeoutMs),
+    isJoinable: (at) => isJoinable(store, at),
+    ports: (count) => launcher.choosePorts(count),
     framing: null,
-    openHardware: (spec, options) =>
-      openExternalHardware({ ...options, spec, config, faultKinds, dir, seed, keyPrefix }),
-    leader: findLeader,
+    openHardware: (spec, hardware) =>
+      openExternalHardware({ ...hardware, spec, config, faultKinds, dir, seed, keyPrefix }),
+    leader: chooseLeaderSearch(store, addresses),
     isFormed: formed && (() => answersTrue(() => formed(addresses()), FORMED_REQUEST_TIMEOUT_MS)),
     membership: membership && {
       members: () => retry("no list of members", () => membership.list(addresses())),
@@ -218,23 +133,149 @@ export function createExternalProgram({
         await changeMembers(membership, addresses(), node, false);
       },
       add: async (node) => {
-        joined.set(node, await changeMembers(membership, addresses(), node, true));
+        launcher.noteJoined(node, await changeMembers(membership, addresses(), node, true));
       },
     },
-    ...createActions(database, () => addresses().map(({ name }) => launched.get(name)!), {
+    ...createActions(database, () => addresses().map(({ name }) => launcher.findLatest(name)), {
       cwd,
       boundary,
       findTls,
     }),
-    versions: (name) =>
-      previous === null
-        ? {}
-        : {
-            setVersion: (version) => void versions.set(name, version),
-            startedVersion: () => launched.get(name)!.version,
-          },
+    versions: (name) => launcher.controlVersion(name),
     prepare: prepare && (() => runForeignCode(ignoreLaterErrors, () => prepare(addresses()))),
   };
+}
+
+type LaunchedNode = NodeSpec & { readonly version: Version };
+
+/** Says how each node starts. That depends on its ports, its version, and the members that it joins. */
+class Launcher {
+  readonly #options: ExternalProgramOptions;
+  /** The definition of the previous version, if the cluster is to be upgraded. It then begins with it. */
+  readonly #previous: DatabaseDefinition | null;
+  /** The version with which each node starts next. */
+  readonly #versions: Map<string, Version>;
+  readonly #namedPorts = new Map<string, NodeSpec["ports"]>();
+  /** For each node that has joined again, the members at that time. */
+  readonly #joined = new Map<string, readonly string[]>();
+  /** The parameters of the latest start of each node. */
+  readonly #launched = new Map<string, LaunchedNode>();
+
+  constructor(options: ExternalProgramOptions) {
+    const { database, nodes, faultKinds } = options;
+    this.#options = options;
+    this.#previous = faultKinds.has("upgrade") ? describePrevious(database) : null;
+    this.#versions = new Map(nodes.map((name) => [name, this.#previous ? "previous" : "new"]));
+  }
+
+  /** Chooses the named ports of all nodes, and resolves with the main port of each. */
+  async choosePorts(count: number): Promise<readonly number[]> {
+    const { database, nodes } = this.#options;
+    const { ports: names = [] } = database;
+    const free = [...(await findFreePorts(count * (1 + names.length)))];
+    for (const node of nodes) {
+      this.#namedPorts.set(node, Object.fromEntries(names.map((name) => [name, free.pop()!])));
+    }
+    return nodes.map((node, i) => resolveNode(database, node).port ?? free[i]!);
+  }
+
+  noteJoined(node: string, members: readonly string[]): void {
+    this.#joined.set(node, members);
+  }
+
+  /** A node learns its named ports, its data directory and, if it joins again, its current peers. */
+  complete(spec: NodeSpec): NodeSpec {
+    const addPorts = <T extends NamedAddress>(node: T): T => ({
+      ...node,
+      ports: this.#namedPorts.get(node.name),
+    });
+    const dataDir = this.#options.files?.createDataDir(spec.name) ?? spec.dataDir;
+    const node = { ...addPorts(spec), dataDir, peers: spec.peers.map(addPorts) };
+
+    const members = this.#joined.get(spec.name);
+    if (members === undefined) return node;
+    const peers = node.peers.filter(({ name }) => members.includes(name));
+    return { ...node, isJoining: true, peers };
+  }
+
+  launch(spec: NodeSpec, isRestart: boolean): ReturnType<NodeProgram["launch"]> {
+    const { database, cwd } = this.#options;
+    const node = { ...this.complete(spec), isRestart };
+    const version = this.#versions.get(node.name)!;
+    this.#launched.set(node.name, { ...node, version });
+
+    const command = resolveLaunchCommand(version === "new" ? database : this.#previous!, node);
+    const { env = {}, args = [] } = command;
+    // The node may log these values without their names.
+    addSecrets(env);
+    for (const [i, flag] of args.entries()) {
+      if (flag.startsWith("-")) addSecrets({ [flag]: args[i + 1] }, "named");
+    }
+    return { cwd, ...command, withoutRoot: isUntrusted(database), dataDir: node.dataDir };
+  }
+
+  findLatest(name: string): LaunchedNode {
+    return this.#launched.get(name)!;
+  }
+
+  controlVersion(name: string): Pick<Target, "setVersion" | "startedVersion"> {
+    if (this.#previous === null) return {};
+    return {
+      setVersion: (version) => void this.#versions.set(name, version),
+      startedVersion: () => this.findLatest(name).version,
+    };
+  }
+}
+
+/** The programs of an image are not trusted, so they do not run as root. */
+const isUntrusted = (database: DatabaseDefinition): boolean =>
+  database.closed !== undefined ||
+  (database.previous?.image !== undefined && !hasContainers(database)) ||
+  (database.image !== undefined && database.bin === undefined);
+
+/**
+ * TLS belongs to the nodes that serve clients. The smoke test checks their certificates, because it
+ * can explain a failure better than a node that never seems to get ready.
+ */
+function findUncheckedTls(database: DatabaseDefinition, node: string): TlsSettings | undefined {
+  const servingRole = listNodes(database, "router").length > 0 ? "router" : "replica";
+  const { role = "replica" } = resolveNode(database, node);
+  return role === servingRole ? database.tls && { ...database.tls, insecure: true } : undefined;
+}
+
+/** A link accepts connections even when its node is down, so the node is asked directly. */
+async function isNodeReady(
+  database: DatabaseDefinition,
+  { name, nodeAddress }: { readonly name: string; readonly nodeAddress: Address },
+  timeoutMs: number,
+): Promise<boolean> {
+  const { role, port, ready } = resolveNode(database, name);
+  const listens = role !== "helper" || (port ?? ready) !== undefined;
+  const tls = findUncheckedTls(database, name);
+  return !listens || isReady(ready ?? "tcp", { ...nodeAddress, tls }, timeoutMs);
+}
+
+async function isJoinable(store: Store, at: Endpoint): Promise<boolean> {
+  const { database } = store;
+  const { role = "replica", container } = resolveNode(database, at.name);
+  // A node with a container is not asked, because Compose does not wait for a leader either.
+  if (database.client !== undefined || role !== "replica" || container !== undefined) {
+    return true;
+  }
+  return acceptsWrite(store, at);
+}
+
+/** The definition names the leader, has a function that finds it, or leaves that to writes. */
+function chooseLeaderSearch(
+  store: Store,
+  addresses: ExternalProgramOptions["addresses"],
+): NodeProgram["leader"] {
+  const { leader } = store.database;
+  if (leader === undefined) {
+    return isLeaderFoundByWrites(store.database) ? (nodes) => findWriter(store, nodes) : null;
+  }
+  if (typeof leader === "string") return async () => leader;
+  return async () => runForeignCode(ignoreLaterErrors, () => leader(addresses()));
 }
 
 /** A definition with request templates, and its folder. */
