@@ -200,6 +200,8 @@ test("the second try at a situation takes another node away than the first", () 
       });
       expect(other).not.toBe(one);
     });
-    fc.assert(property, { numRuns: rounds(40) });
+    // The first try, and the one after which the turn comes back to the first node.
+    const examples: [number][] = [[0], [resolved.test.nodes.length - 1]];
+    fc.assert(property, { examples, numRuns: examples.length + rounds(40) });
   }
 });

@@ -49,7 +49,12 @@ const STEPS: { readonly [kind: string]: (n: number) => MicroOp } = {
 const fates = fc.array(fc.constantFrom<Fate>("ok", "ok", "fail", "applied", "skipped"), {
   maxLength: 80,
 });
-const laws = { seed: chooseSeed("ledger"), numRuns: rounds(300) };
+const seed = chooseSeed("ledger");
+const withExamples = <Case extends Fate[][]>(examples: Case[]): fc.Parameters<Case> => ({
+  seed,
+  examples,
+  numRuns: examples.length + rounds(300),
+});
 
 test.each(Object.entries(STEPS))(
   "a correct %s never lacks a write, whatever becomes of those without a reply",
@@ -63,7 +68,15 @@ test.each(Object.entries(STEPS))(
           if (ledger.isPresent("k")) expect(read()).not.toEqual([null]);
         }
       }),
-      laws,
+      withExamples<[Fate[]]>([
+        [[]],
+        [["skipped", "skipped"]],
+        [["applied", "applied"]],
+        // The fourth or fifth step is a pop or a delete. It gets no reply, with and without an effect.
+        [["ok", "ok", "ok", "applied", "applied", "ok"]],
+        [["ok", "ok", "ok", "skipped", "skipped", "ok"]],
+        [["ok", "ok", "ok", "fail", "fail"]],
+      ]),
     );
   },
 );
@@ -87,7 +100,15 @@ test.each<[string, (n: number) => MicroOp]>([
         ledger.accept("k", read());
       }
     }),
-    laws,
+    withExamples<[Fate[], Fate[]]>([
+      [[], []],
+      [["lost"], []],
+      [["ok", "lost"], ["ok"]],
+      [
+        ["lost", "lost"],
+        ["lost", "fail", "ok"],
+      ],
+    ]),
   );
 });
 

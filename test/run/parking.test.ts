@@ -154,7 +154,13 @@ test("if the clients follow the leader, the user still hears what each node repl
 });
 
 longTest("a store fails exactly if its outage outlasts the limit and the search", async () => {
-  const cases = fc.record({
+  interface Case {
+    readonly outageS: number;
+    readonly failoverS: number;
+    readonly searchS: number;
+    readonly userS: number | undefined;
+  }
+  const cases = fc.record<Case>({
     outageS: fc.integer({ min: 1, max: 130 }),
     failoverS: fc.constantFrom(0.5, 2, 4),
     searchS: fc.constantFrom(0, 60, 100),
@@ -172,7 +178,18 @@ longTest("a store fails exactly if its outage outlasts the limit and the search"
     });
     expect(status).toBe(outageS > limitS ? "invalid" : "valid");
   });
-  await fc.assert(property, { numRuns: 5 + rounds(60) });
+
+  // Each of the four things that can set the limit, with an outage just below it and one just above.
+  const limits = [
+    { limitS: 30, failoverS: 0.5, searchS: 0, userS: undefined },
+    { limitS: 80, failoverS: 4, searchS: 60, userS: undefined },
+    { limitS: 60, failoverS: 2, searchS: 60, userS: undefined },
+    { limitS: 15, failoverS: 2, searchS: 60, userS: 15 },
+  ] as const;
+  const examples = limits.flatMap(({ limitS, ...given }) =>
+    [limitS - 5, limitS + 5].map((outageS): [Case] => [{ ...given, outageS }]),
+  );
+  await fc.assert(property, { examples, numRuns: examples.length + rounds(60) });
 });
 
 longTest("a slow recovery passes with its time, and may take what the user expects", async () => {

@@ -32,5 +32,21 @@ test("the table of a window agrees with a search from every node", () => {
       }
     },
   );
-  fc.assert(property, { seed: 1, numRuns: 20 });
+
+  // No edge, a path through all nodes, and edges that end at the borders of the words of 32 bits.
+  const path = Array.from({ length: NODES - 1 }, (_, i): [number, number] => [i, i + 1]);
+  const borders: [number, number][] = [
+    [0, 31],
+    [31, 32],
+    [32, 63],
+    [63, 64],
+    [64, NODES - 1],
+  ];
+  const examples: [[number, number][], number][] = [
+    [[], 0],
+    [path, 0],
+    [path, 9],
+    [borders, 0],
+  ];
+  fc.assert(property, { seed: 1, examples, numRuns: examples.length + 20 });
 });

@@ -96,7 +96,8 @@ test("a proof with guessed initial values says so", () => {
 longTest(
   "where values repeat, transactions are accused exactly if no initial values explain them",
   () => {
-    const step = fc.tuple(
+    type Step = ["r" | "w", "x" | "y", 1 | 2];
+    const step: fc.Arbitrary<Step> = fc.tuple(
       fc.constantFrom("r", "w"),
       fc.constantFrom("x", "y"),
       fc.constantFrom(1, 2),
@@ -130,7 +131,17 @@ longTest(
         expect(isAccused(options)).toBe(isWrong);
       },
     );
-    fc.assert(agrees, { numRuns: rounds(400) });
+
+    // Two reads of x that differ. A write explains that if it may come between them.
+    const readOne = { start: 0, value: [["r", "x", 1] as Step] };
+    const readTwo = { start: 3, value: [["r", "x", 2] as Step] };
+    const writeTwo = (start: number) => ({ start, value: [["w", "x", 2] as Step] });
+    const examples: [(typeof readOne)[], CheckOptions][] = [
+      [[readOne, readTwo], {}],
+      [[readOne, readTwo, writeTwo(5)], {}],
+      [[readOne, readTwo, writeTwo(6)], { model: "multi-register" }],
+    ];
+    fc.assert(agrees, { examples, numRuns: examples.length + rounds(400) });
     expect(seen.size).toBe(2);
   },
 );

@@ -295,7 +295,27 @@ test("after any writes, syncs and renames, each file has what it had at its last
     },
   );
 
-  await fc.assert(property, { numRuns: rounds(25), seed: chooseSeed("power failures") });
+  const step = (kind: Step["kind"], name: Step["name"], at: Step["at"] = 0): Step => ({
+    kind,
+    name,
+    other: "log",
+    at,
+    length: 7,
+  });
+  const examples: [Step[]][] = [
+    // A file replaces the log, with and without a sync before.
+    [[step("append", "a"), step("sync", "a"), step("rename", "a")]],
+    [[step("append", "a"), step("rename", "a")]],
+    // What was synced is cut off, and a write leaves a hole.
+    [[step("truncate", "log"), step("pwrite", "log", 4096)]],
+    // A new file has the name of one that was removed.
+    [[step("remove", "log"), step("append", "log")]],
+  ];
+  await fc.assert(property, {
+    examples,
+    numRuns: examples.length + rounds(25),
+    seed: chooseSeed("power failures"),
+  });
   expect(covered.losses).toBeGreaterThan(0);
   expect(covered.syncedMegabytes).toBeGreaterThan(0);
 });

@@ -32,7 +32,14 @@ test("a fault of every kind can be saved to a file and read again", () => {
         faults,
       });
     }),
-    laws,
+    {
+      ...laws,
+      examples: [
+        [0, true],
+        [0, false],
+      ],
+      numRuns: 2 + laws.numRuns,
+    },
   );
 });
 

@@ -264,6 +264,8 @@ test("problems in YAML and in saved faults have the line of the field", () => {
 });
 
 test("drawn and saved schedules are read unchanged", () => {
+  // A few random cases would not have every kind.
+  const examples = DRAWN_KINDS.map((kind): [number, (typeof kind)[]] => [0, [kind]]);
   fc.assert(
     fc.property(
       fc.integer(),
@@ -276,6 +278,6 @@ test("drawn and saved schedules are read unchanged", () => {
         });
       },
     ),
-    { seed, numRuns: rounds(500) },
+    { seed, examples, numRuns: examples.length + rounds(500) },
   );
 });
