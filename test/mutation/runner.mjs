@@ -16,7 +16,7 @@ const TEST_FILES = [
   "diagnosis/scorecard",
   "diagnosis/trial-cells",
   "diagnosis/trial-table",
-  "batch/reruns",
+  "rerun/reruns",
   "checker/run/tested",
   "checker/run/rules",
   "checker/run/proofs",
@@ -29,8 +29,8 @@ const TEST_FILES = [
   "checker/run/situations",
   "check/limits",
   "checker/judge",
-  "batch/ci/policy",
-  "search/gate-model",
+  "gate/test-result",
+  "gate/gate-model",
   "run/trial-evidence",
   "checker/budgets",
 ];
@@ -40,8 +40,18 @@ const TEST_FILES = [
  * so the mutants of each such file get only its nearest tests, and other mutants get none of them.
  */
 const SIMULATIONS = {
-  "src/run/serving.ts": ["run/parking", "run/old-keys", "run/refused-actions", "run/baseline"],
+  "src/run/serving.ts": [
+    "run/serving",
+    "run/recovery-stages",
+    "run/final-reads",
+    "run/parking",
+    "run/old-keys",
+    "run/refused-actions",
+    "run/baseline",
+  ],
   "src/run/recovery.ts": [
+    "run/recovery-stages",
+    "run/serving",
     "run/old-keys",
     "run/last-requests",
     "run/refused-actions",
@@ -51,6 +61,8 @@ const SIMULATIONS = {
     "run/parking",
   ],
   "src/run/read-back.ts": [
+    "run/final-reads",
+    "run/serving",
     "run/last-requests",
     "run/survival",
     "run/baseline",
@@ -58,7 +70,7 @@ const SIMULATIONS = {
     "run/read-back",
     "run/parking",
   ],
-  "src/run/changed-nodes.ts": ["run/changed-nodes"],
+  "src/run/changed-nodes.ts": ["run/changed-nodes", "run/refused-actions"],
 };
 
 const listTestFiles = (mutatedFile) =>

@@ -1,5 +1,6 @@
 /** A node that was emptied or upgraded is back before the next one is touched. */
 
+import { mapValues } from "es-toolkit";
 import { expect, test } from "vitest";
 import { findDetails } from "../../checker/checks.js";
 import { findNextStep } from "../../src/diagnosis/next-step.js";
@@ -177,3 +178,297 @@ longTest("a pass says so if kvtest cannot ask an upgraded node", async () => {
     expect.objectContaining({ what: ["service by nodes of both versions"] }),
   );
 });
+
+const FEW_REQUESTS = { rate: "10" };
+const replaceEach = (mirror: Partial<Mirror>, fields: object = {}, options = {}) =>
+  runMirror(
+    mirror,
+    { ...REPLACE, ...fields },
+    { nemesis: "replace", trials: "replace", ...FEW_REQUESTS, ...options },
+  );
+
+longTest.each<[string, Partial<Mirror>]>([
+  ["reads", { hasDump: false, refuses: (kind, node) => kind === "read" && !node.isRepaired }],
+  ["its dump", { refuses: (kind, node) => kind === "dump" && !node.isRepaired }],
+  [
+    "the right values",
+    { dumps: ({ isRepaired }, own, all) => (isRepaired ? own : mapValues(all, () => "old")) },
+  ],
+])("a node that does not give %s until it has its data is waited for", async (_, mirror) => {
+  const { verdict, returns } = await replaceEach({ ...mirror, repairMs: 5000 });
+
+  expect(verdict.status, verdict.because).toBe("valid");
+  expect(returns.map(({ nodes, after, missing }) => [nodes, after, missing])).toEqual(
+    ["n1", "n2", "n3"].map((node) => [[node], "wipe", null]),
+  );
+  for (const { waitedMs } of returns) expect(waitedMs).toBeGreaterThan(3000);
+});
+
+longTest.each<[string, Partial<Mirror>, object]>([
+  ["repairs a key only when it is read", { repairMs: null, repairsOnRead: true }, {}],
+  ["has deleted keys in its dump", { dumps: ({ name }, own) => ({ ...own, [name]: null }) }, {}],
+  [
+    "lists deleted keys as empty siblings",
+    { dumps: ({ name }, own) => ({ ...own, [name]: [null] }) },
+    {},
+  ],
+  [
+    "lists siblings in any order",
+    { dumps: ({ name }, own) => ({ ...own, both: name === "n1" ? [1, 2] : [2, 1] }) },
+    {},
+  ],
+  ["keeps kvtest's own keys only at one node", { spreads: (key) => !key.includes("probeW") }, {}],
+  ["has followers that serve no reads", { onlyReader: "n3" }, { clientNodes: ["n3"] }],
+])("all nodes are replaced in a store that %s", async (_, mirror, fields) => {
+  const { emptied, returns } = await replaceEach(mirror, fields);
+  expect(emptied).toEqual(["n1", "n2", "n3"]);
+  expect(returns.map(({ missing }) => missing)).toEqual([null, null, null]);
+});
+
+longTest("with `copies: 2`, a node is back if the other two hold every key", async () => {
+  const { returns } = await replaceEach(
+    { repairMs: null },
+    { copies: 2 },
+    { recoveryTimeout: "3s" },
+  );
+  expect(returns.map(({ missing }) => missing)).toEqual([
+    null,
+    expect.stringMatching(/n2 did not get the data of the others within 3.*the dumps differ/),
+  ]);
+});
+
+longTest("a repair may take longer than the limit, as long as it goes on", async () => {
+  const { verdict, returns } = await replaceEach(
+    { keyRepairMs: 1000 },
+    {},
+    { recoveryTimeout: "3s" },
+  );
+  expect(verdict.status, verdict.because).toBe("valid");
+  expect(returns.map(({ missing }) => missing)).toEqual([null, null, null]);
+  expect(returns[0]!.waitedMs).toBeGreaterThan(4000);
+});
+
+longTest("no further node is emptied while `repair.until` fails", async () => {
+  const { emptied, returns } = await replaceEach(
+    { repairMs: null, hasDump: false },
+    { repair: { until: "true" } },
+    { recoveryTimeout: "3s" },
+  );
+  expect(emptied).toEqual(["n1"]);
+  expect(returns[0]!.missing).toContain("repair.until fails (not yet)");
+});
+
+/** Faults that hit one node after the other, with no time for a repair between them. */
+const hitInTurn = (fault: string): GivenOptions => ({
+  ...FEW_REQUESTS,
+  faults: [1, 2, 3].map((n) => `at ${n}s ${fault} n${n} for 100ms`).join("; "),
+});
+
+longTest.each<[string, object, GivenOptions, string]>([
+  ["wipes", {}, hitInTurn("wipe"), "unknown"],
+  [
+    "one rolling restart in memory",
+    IN_MEMORY,
+    { ...FEW_REQUESTS, faults: "at 1s rolling all down=100ms gap=100ms for 2s" },
+    "unknown",
+  ],
+  ["kills of a store that claims to have a disk", {}, hitInTurn("kill"), "invalid"],
+  [
+    "kills of a store that only fears pauses",
+    { withoutFaults: ["pause"] },
+    hitInTurn("kill"),
+    "invalid",
+  ],
+])(
+  "a loss is excused only if the faults were known to empty the nodes: %s",
+  async (_, fields, options, status) => {
+    const { verdict } = await runMirror({ isInMemory: true, repairMs: 5000 }, fields, options);
+    expect(verdict.status, verdict.because).toBe(status);
+    expect(verdict.verdicts.at(-1)!.because.includes("before the repair"), verdict.because).toBe(
+      status === "unknown",
+    );
+  },
+);
+
+longTest.each([
+  ["to empty the same node again", "kill n1"],
+  ["to pause another node", "pause n2"],
+])("%s excuses no loss", async (_, second) => {
+  const acknowledgesAlone: Partial<Mirror> = {
+    isInMemory: true,
+    spreads: (key, { name }) => name !== "n1" || key.includes("probe"),
+  };
+  const { verdict } = await runMirror(acknowledgesAlone, IN_MEMORY, {
+    ...FEW_REQUESTS,
+    workload: "unique-register",
+    set: { "workload.ops-per-key": "1" },
+    faults: `at 1s kill n1 for 100ms; at 2s ${second} for 100ms`,
+    expect: "durable",
+  });
+  expect(verdict.status, verdict.because).toBe("invalid");
+});
+
+longTest.each<[string, object, GivenOptions]>([
+  [
+    "an action without `wipe`",
+    { actions: { compact: { do: "true", undo: "true" } } },
+    { nemesis: "compact", trials: "compact" },
+  ],
+  ["an upgrade of a store with a disk", PREVIOUS, UPGRADE],
+  ["a kill of a store with a disk", {}, { nemesis: "kill", trials: "one node down" }],
+])("no repair is waited for after %s", async (_, fields, options) => {
+  const { verdict, returns } = await runMirror({}, fields, { ...FEW_REQUESTS, ...options });
+  expect([verdict.status, returns.filter(({ after }) => after === "wipe")]).toEqual(["valid", []]);
+});
+
+const upgradeEach = (mirror: Partial<Mirror>, fields: object = {}) =>
+  runMirror(
+    mirror,
+    { ...PREVIOUS, ...fields },
+    { ...UPGRADE, ...FEW_REQUESTS, recoveryTimeout: "3s" },
+  );
+
+/** Whether this is one of the new keys with which kvtest tries the two versions. */
+const isMixedProbe = (key: string): boolean => /probe\d+x/.test(key);
+
+longTest.each(["read", "write"])(
+  "if a %s of a new key fails at the new version, no second node is upgraded",
+  async (failing) => {
+    const { verdict, upgraded, returns } = await upgradeEach({
+      refuses: (kind, { version }, key) =>
+        kind === failing && version === "new" && isMixedProbe(key),
+    });
+    expect([verdict.status, upgraded]).toEqual(["unknown", ["n1"]]);
+    expect(returns[0]!.missing).toContain(`${failing}s at n1 fail`);
+  },
+);
+
+longTest(
+  "versions work together although the first writes after an upgrade reach no other node",
+  async () => {
+    const { verdict, returns } = await upgradeEach({
+      hasDump: false,
+      spreads: (key) => !/probe\d+x[12]x/.test(key),
+    });
+    expect(verdict.status, verdict.because).toBe("valid");
+    // After the third upgrade, all nodes have the same version.
+    expect(returns.map(({ nodes, missing }) => [nodes, missing])).toEqual([
+      [["n1"], null],
+      [["n2"], null],
+    ]);
+  },
+);
+
+longTest.each([
+  ["one other node", ["n2"], ["n1", "n2", "n3"]],
+  ["no node", [], ["n1"]],
+])("if only one node takes writes, and after an upgrade %s does", async (_, writers, expected) => {
+  const { upgraded } = await upgradeEach({
+    refuses(kind, { name }, key) {
+      return kind === "write" && !(isMixedProbe(key) ? writers : ["n2"]).includes(name);
+    },
+  });
+  expect(upgraded).toEqual(expected);
+});
+
+longTest.each([true, false])(
+  "a node that answers only dumps must get the writes of the other version (%s)",
+  async (getsThem) => {
+    const { upgraded } = await upgradeEach(
+      { onlyReader: "n3", dropsMixed: () => !getsThem },
+      { clientNodes: ["n3"] },
+    );
+    expect(upgraded).toEqual(getsThem ? ["n1", "n2", "n3"] : ["n1"]);
+  },
+);
+
+longTest(
+  "a node without clients need not get the writes of the other version if only reads must be fresh",
+  async () => {
+    const { verdict, upgraded } = await runMirror(
+      { hasDump: false, dropsMixed: () => true },
+      { ...PREVIOUS, clientNodes: ["n3"] },
+      { ...UPGRADE, ...FEW_REQUESTS, expect: "linearizable" },
+    );
+    expect([verdict.status, upgraded]).toEqual(["valid", ["n1", "n2", "n3"]]);
+  },
+);
+
+longTest(
+  "a node that has never taken writes need not take them beside the other version",
+  async () => {
+    const { upgraded } = await upgradeEach(
+      { refuses: (kind, { name }) => kind === "write" && name === "n3" },
+      { writeNodes: ["n1", "n2", "n3"], smokeTest: false },
+    );
+    expect(upgraded).toEqual(["n1", "n2", "n3"]);
+  },
+);
+
+longTest(
+  "without a dump, a trial that empties a node first waits for those of earlier trials",
+  async () => {
+    const { verdict, returns } = await runMirror(
+      { isInMemory: true, hasDump: false, repairMs: 5000 },
+      { ...IN_MEMORY, repair: "6s" },
+      { ...FEW_REQUESTS, nemesis: "kill", trials: "one node down", expect: "durable" },
+    );
+    expect(verdict.status, verdict.because).toBe("valid");
+    expect(returns.map(({ nodes }) => nodes.length)).toEqual([1, 1]);
+  },
+);
+
+longTest(
+  "a node whose replacement was refused has lost nothing, and is not waited for",
+  async () => {
+    const { returns } = await replaceEach({
+      onRemove(node) {
+        if (node === "n1") throw new Error("a leader cannot remove itself");
+      },
+    });
+    expect(returns.map(({ nodes }) => nodes)).toEqual([["n2"], ["n3"]]);
+  },
+);
+
+longTest(
+  "with `copies: 2`, a node whose dump fails is not back, although the others hold every key",
+  async () => {
+    const { emptied, returns } = await replaceEach(
+      { repairMs: null, refuses: (kind, { isRepaired }) => kind === "dump" && !isRepaired },
+      { copies: 2 },
+      { recoveryTimeout: "3s" },
+    );
+    expect(emptied).toEqual(["n1"]);
+    expect(returns[0]!.missing).toContain("the dump of n1 fails");
+  },
+);
+
+longTest(
+  "a node that has only ever taken writes need not serve reads after it was emptied",
+  async () => {
+    const { returns } = await replaceEach(
+      { refuses: (kind, { name }) => kind === "read" && name === "n1" },
+      { smokeTest: false },
+      { recoveryTimeout: "3s" },
+    );
+    expect(returns[0]).toMatchObject({ nodes: ["n1"], missing: null });
+  },
+);
+
+longTest.each([true, false])(
+  "clients rest during a repair only if dumps are compared (dump: %s)",
+  async (hasDump) => {
+    let writes = 0;
+    const countWrites: Mirror["refuses"] = (kind, { isRepaired }) => {
+      if (kind === "write" && !isRepaired) writes++;
+      return false;
+    };
+    await replaceEach(
+      { hasDump, repairMs: 20_000, refuses: countWrites },
+      { repair: { until: "true" } },
+    );
+
+    // The three repairs take a minute, in which a node gets more than one write per second.
+    expect(writes > 50).toBe(!hasDump);
+  },
+);

@@ -53,6 +53,24 @@ longTest(
   },
 );
 
+test.each(["answers no request", "takes no write"])(
+  "a refusal while the cluster is unwell, because it %s, is no reason to leave a node out",
+  async (ailment) => {
+    let isUnwell = false;
+    const refuseAtFirst = (_: string, ms: number) => {
+      isUnwell = ms < 2000;
+      return isUnwell ? new Error("unhealthy cluster") : null;
+    };
+    const mirror: Partial<Mirror> =
+      ailment === "takes no write"
+        ? { refuses: (kind) => isUnwell && kind === "write" }
+        : { isResponding: (node) => !isUnwell || node !== "n3" };
+
+    const { verdict, emptied } = await replaceEach(refuseAtFirst, mirror);
+    expect([verdict.status, emptied]).toEqual(["valid", ["n1", "n2", "n3"]]);
+  },
+);
+
 test("if all nodes refuse at first, the last one is asked until it agrees", async () => {
   const { verdict, emptied } = await replaceEach((_, ms) =>
     ms < 10_000 ? new Error("busy") : null,

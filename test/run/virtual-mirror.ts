@@ -3,10 +3,12 @@
  * at once, and a node copies what it lacks some time after its start.
  */
 
-import type { Json } from "../../checker/base/json.js";
+import type { Json, JsonObject } from "../../checker/base/json.js";
+import { nodeReturn } from "../../checker/run/run-record.js";
 import type { System, Target, Version } from "../../nemesis/system.js";
 import type { Time } from "../../nemesis/time.js";
 import type { GivenOptions } from "../../src/option.js";
+import { readRecordedHistory } from "../directory/recorded-history.js";
 import { runService } from "./virtual-service.js";
 
 export interface Mirror {
@@ -24,6 +26,18 @@ export interface Mirror {
   readonly readsStaleAfter: number;
   /** Whether all writes fail once a node was emptied. */
   readonly stopsWriting: boolean;
+  /** Whether a node refuses this kind of request, given its state. Default: none does. */
+  readonly refuses: (kind: "read" | "write" | "dump", node: Readonly<Node>, key: string) => boolean;
+  /** Whether a write that was acknowledged reaches the nodes other than its own. Default: each does. */
+  readonly spreads: (key: string, from: Readonly<Node>) => boolean;
+  /** Whether a read gives the latest value of its key to all nodes. */
+  readonly repairsOnRead: boolean;
+  /** What the dump of a node has, given its own data and that of all nodes. Default: its own. */
+  readonly dumps: (node: Readonly<Node>, own: JsonObject, all: JsonObject) => JsonObject;
+  /** If set, a node copies one key after the other at this interval, and not all after `repairMs`. */
+  readonly keyRepairMs: number;
+  /** Whether a node says that it is up. Default: always. */
+  readonly isResponding: (node: string) => boolean;
   /** How long a write takes. Default: no time. */
   readonly writeMs: number;
   /** Gets each call of the action `replace`, which fails if this throws. */
@@ -38,7 +52,15 @@ interface Node {
   version: Version;
 }
 
-/** The result also lists the nodes that were emptied and upgraded, in the order of the first time. */
+const listData = (nodes: readonly Node[]): JsonObject =>
+  Object.fromEntries(
+    nodes.flatMap(({ entries }) => [...entries].map(([key, { value }]) => [key, value])),
+  );
+
+/**
+ * The result also lists the nodes that were emptied and upgraded, in the order of the first time, and
+ * kvtest's waits for them.
+ */
 export async function runMirror(mirror: Partial<Mirror>, fields: object, options: GivenOptions) {
   const { repairMs = 0, hasDump = true, isInMemory, dropsMixed, onRemove } = mirror;
   const nodes = ["n1", "n2", "n3"].map(
@@ -66,6 +88,11 @@ export async function runMirror(mirror: Partial<Mirror>, fields: object, options
     }
     node.isRepaired = true;
   };
+  const repairKey = (key: string): void => {
+    const held = nodes.flatMap(({ entries }) => entries.get(key) ?? []);
+    const [latest] = held.toSorted((a, b) => b.clock - a.clock);
+    for (const node of nodes) if (node.isUp && latest !== undefined) node.entries.set(key, latest);
+  };
   const empty = (node: Node): number => {
     node.entries.clear();
     emptied.add(node.name);
@@ -81,19 +108,31 @@ export async function runMirror(mirror: Partial<Mirror>, fields: object, options
       cancelRepair();
       if (isInMemory) empty(node);
     };
+    const repairNextKey = (intervalMs: number): void => {
+      const lacking = Object.keys(listData(nodes)).find(
+        (key) => !node.entries.has(key) && !key.includes("probe"),
+      );
+      if (lacking === undefined) return repair(node);
+      repairKey(lacking);
+      cancelRepair = time.after(intervalMs, () => repairNextKey(intervalMs));
+    };
     return {
       name: node.name,
+      pause: async () => void (node.isUp = false),
+      resume: async () => void (node.isUp = true),
       kill: stop,
       terminate: stop,
       async start() {
         node.isUp = true;
         node.version = nextVersion;
         if (nextVersion === "new") upgraded.add(node.name);
-        if (repairMs === 0) repair(node);
+        if (mirror.keyRepairMs !== undefined) repairNextKey(mirror.keyRepairMs);
+        else if (repairMs === 0) repair(node);
         else if (repairMs !== null) cancelRepair = time.after(repairMs, () => repair(node));
       },
       state: async () => (node.isUp ? "running" : "gone"),
       deleteData: async () => empty(node),
+      wipe: async () => empty(node),
       setVersion: (version) => void (nextVersion = version),
       startedVersion: () => node.version,
     };
@@ -101,6 +140,7 @@ export async function runMirror(mirror: Partial<Mirror>, fields: object, options
   const system = (time: Time): Partial<System> => ({
     targets: nodes.map((node) => createTarget(node, time)),
     actions: {
+      compact: { run: async () => "compacted", undo: async () => "resumed" },
       replace: {
         async run(name) {
           await onRemove?.(name, time);
@@ -128,6 +168,8 @@ export async function runMirror(mirror: Partial<Mirror>, fields: object, options
         });
       const read = (key: string): Json => {
         if (name !== (mirror.onlyReader ?? name)) throw new Error("ask another node");
+        if (mirror.refuses?.("read", node, key)) throw new Error("not ready");
+        if (mirror.repairsOnRead) repairKey(key);
         const value = node.entries.get(key)?.value ?? null;
         if (value === null || emptied.size < readsStaleAfter || key.includes("probe")) return value;
         readsStaleAfter = Infinity;
@@ -135,11 +177,15 @@ export async function runMirror(mirror: Partial<Mirror>, fields: object, options
       };
       const write = (key: string, value: Json): void => {
         if (mirror.stopsWriting && emptied.size > 0) throw new Error("no leader");
+        if (mirror.refuses?.("write", node, key)) throw new Error("not ready");
         const entry = { value, clock: ++clock };
-        for (const peer of nodes) if (reaches(node, peer)) peer.entries.set(key, entry);
+        const receivers = mirror.spreads?.(key, node) === false ? [node] : nodes;
+        for (const peer of receivers) if (reaches(node, peer)) peer.entries.set(key, entry);
       };
-      const dump = () =>
-        Object.fromEntries([...node.entries].map(([key, { value }]) => [key, value]));
+      const dump = () => {
+        if (mirror.refuses?.("dump", node, "")) throw new Error("not ready");
+        return mirror.dumps?.(node, listData([node]), listData(nodes)) ?? listData([node]);
+      };
       return {
         read: (key) => serve(() => read(key)),
         async write(key, value) {
@@ -151,7 +197,13 @@ export async function runMirror(mirror: Partial<Mirror>, fields: object, options
       };
     },
     { nodes: "3", rate: "50", expect: "converges,durable", ...options },
-    { fields: { failover: "100ms", edgeCases: [], scans: false, ...fields }, system },
+    {
+      fields: { failover: "100ms", edgeCases: [], scans: false, ...fields },
+      system,
+      health: { isResponding: async (node) => mirror.isResponding?.(node) ?? true },
+    },
   );
-  return { ...result, emptied: [...emptied], upgraded: [...upgraded] };
+  const { run = [] } = await readRecordedHistory(result.dir);
+  const returns = run.flatMap(({ f, value }) => (f === "returned" ? nodeReturn.parse(value) : []));
+  return { ...result, returns, emptied: [...emptied], upgraded: [...upgraded] };
 }

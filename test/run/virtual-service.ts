@@ -19,6 +19,7 @@ import { type DatabaseClient } from "../../src/database/definition.js";
 import type { ReachableCluster } from "../../src/database/reachable-cluster.js";
 import type { GivenOptions } from "../../src/option.js";
 import { run } from "../../src/run/run.js";
+import type { Workload } from "../../src/workload/workload.js";
 import { freshDir } from "../cli/kvtest.js";
 import { VirtualTime } from "../nemesis/virtual-time.js";
 
@@ -44,12 +45,16 @@ interface Circumstances {
   readonly failFast?: boolean;
   readonly measured?: Measurements;
   readonly onlyMeasures?: true;
+  /** A workload of the user's own. Default: the one that the options name. */
+  readonly workload?: Workload;
   /** Further fields of the definition. */
   readonly fields?: object;
   /** What faults can do besides hitting the links. */
   readonly system?: (time: Time) => Partial<System>;
   readonly signal?: AbortSignal;
   readonly restartNodes?: (signal: AbortSignal, time: Time) => Promise<readonly string[]>;
+  /** Whether a node is up, and whether the nodes form a cluster. Default: always. */
+  readonly health?: Partial<Pick<ReachableCluster, "isResponding" | "isFormed">>;
   readonly observer?: Partial<RunObserver>;
 }
 
@@ -68,6 +73,8 @@ export async function runService(
     system,
     observer,
     restartNodes,
+    health,
+    workload,
   }: Circumstances = {},
 ) {
   const virtual = new VirtualTime();
@@ -115,6 +122,7 @@ export async function runService(
     }),
     restartNodes: restartNodes && ((signal) => restartNodes(signal, time)),
     isResponding: async () => true,
+    ...health,
     drive: (work) => virtual.advanceUntil(work),
     killNow: () => undefined,
     stop: async () => undefined,
@@ -144,7 +152,10 @@ export async function runService(
   );
   if (!loaded.ok) throw new Error(loaded.problems.join("\n"));
   const resolved = requireResolved(
-    withOptions(loaded.value, { nodes: "1", seed: "1", rate: "max", ...options }),
+    withOptions(
+      { ...loaded.value, workload, checkers: workload?.checkers ?? [] },
+      { nodes: "1", seed: "1", rate: "max", ...options },
+    ),
   );
   const database = resolved.database as DefinedDatabase;
   const start = (context: StartContext) =>
