@@ -300,7 +300,8 @@ describe.skipIf(hasNoBrowser)("in a browser", () => {
     const before = await page.locator("#picture").innerHTML();
     await page.getByRole("button", { name: "Next violation" }).click();
     expect(await page.locator("#picture").innerHTML()).not.toBe(before);
-    expect(await page.locator("#verdict [aria-current=true]").innerText()).toMatch(/^2\. /);
+    const marked = page.locator("#verdict [aria-current=true]");
+    expect(await marked.getAttribute("data-violation")).toBe("1");
     expect((await address(page)).get("violation")).toBe("2");
     expect((await address(page)).has("t")).toBe(true);
   });

@@ -109,12 +109,12 @@ async function testStore(fails: (moment: Moment) => boolean, given: Circumstance
       },
     },
   );
-  const { verdict, violations } = run;
+  const { verdict } = run;
   const failed = verdict.verdicts.filter(({ status }) => status === "invalid");
   return {
     ...verdict,
     failed: failed.map(({ checker }) => checker),
-    defects: violations.map(({ violation }) => violation.pattern),
+    variants: failed.flatMap(({ findings = [] }) => findings.map(({ variant }) => variant)),
     summary: formatSummary(run, { colour: false, columns: 100 }),
     notes,
     parkedAt,
@@ -250,11 +250,11 @@ longTest("a store that stalls in its first requests for half a minute passes", a
 });
 
 longTest(
-  "hangs are one defect if the same requests fail in the same way, at any node",
+  "hangs are told as one if the same requests fail in the same way, at any node",
   async () => {
     const name = async (kind: string, at: string, isSilent = false) => {
       const fails = (moment: Moment): boolean => moment.kind === kind && moment.node === at;
-      return (await testStore(fails, { isSilent })).defects.join();
+      return (await testStore(fails, { isSilent })).variants.join();
     };
     const first = await name("read", "n2");
 
