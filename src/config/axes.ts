@@ -10,13 +10,6 @@ import { FAULT_SETTINGS } from "./faults.js";
 import { requireDatabase } from "./load.js";
 import { DB_OPTION, formatOptions, normalizeOptions, TEST_OPTIONS } from "./options.js";
 
-export const SWEEP_FILES = {
-  summary: "sweep.json",
-  page: "sweep.html",
-  /** The first chart of the page: write latency, or throughput with `--rate max`. */
-  chart: "chart.svg",
-} as const;
-
 export interface SweepAxis {
   /** A field of a `Setting`. */
   readonly flag: string;

@@ -4,18 +4,17 @@
  */
 
 import { relative } from "node:path";
-import type { TopLevelSpec } from "vega-lite";
-import { formatCount, formatPercent, formatRate } from "../../checker/base/text.js";
-import { formatLatency } from "../../checker/run/performance-text.js";
+import { formatCount } from "../../checker/base/text.js";
 import { formatArguments } from "../config/axes.js";
 import { capitalize, formatList } from "../diagnosis/format.js";
 import { type Content, EMPTY_HTML, type Html, html } from "../report/chart/html.js";
-import { CHART_CONFIG, type Chart, renderChart } from "../report/chart/svg-chart.js";
+import { renderChart } from "../report/chart/svg-chart.js";
 import { renderVerdictIcon } from "../report/chart/verdict-icon.js";
 import { renderExperimentPage, renderExperimentTable, renderSection } from "../report/runs-page.js";
+import { listSweepCharts } from "./charts.js";
 import type { SweepReport } from "./report.js";
 import type { SettingSummary } from "./rows.js";
-import { findProperty, listColumns, listNotes, sumThroughput } from "./table.js";
+import { findProperty, listColumns, listNotes } from "./table.js";
 
 /** Two charts fit side by side on a wide page, and one on a phone. */
 const CHART_WIDTHS = { wide: 570, narrow: 360 } as const;
@@ -124,76 +123,4 @@ function renderDetails(setting: SettingSummary): Html {
         html`<p><b>${title}</b></p><dl>${entries.map(([term, text]) => html`<dt>${term}</dt><dd>${text}</dd>`)}</dl>`,
     );
   return html`<p class="note">${meaning}</p><p>${because}</p>${lists}`;
-}
-
-/** What a chart shows of a setting. `p99` is drawn as a tick beyond the bar. */
-interface Bar {
-  readonly value?: number;
-  readonly text: string;
-  readonly p99?: number;
-}
-
-const drawLatency =
-  (kind: "read" | "write") =>
-  ({ [kind]: speed }: SettingSummary): Bar | null =>
-    speed && {
-      value: speed.p50.ms,
-      text: formatLatency(speed.p50),
-      p99: speed.p99.hasFewSamples ? undefined : speed.p99.ms,
-    };
-
-/** The figures by their titles. Each returns null for a setting in which it was not measured. */
-const FIGURES: Record<string, (setting: SettingSummary) => Bar | null> = {
-  Throughput(setting) {
-    const value = sumThroughput(setting);
-    return value === null ? null : { value, text: formatRate(value) };
-  },
-  "Median latency of writes": drawLatency("write"),
-  "Median latency of reads": drawLatency("read"),
-  "Stale reads": ({ staleShare }) =>
-    staleShare === null ? null : { value: 100 * staleShare, text: formatPercent(staleShare) },
-};
-
-/** A chart for each figure that some setting has, with a bar for each setting. */
-export function listSweepCharts({ settings, isClosedLoop }: SweepReport) {
-  return Object.entries(FIGURES).flatMap(([figure, draw], i): (Chart & { title: string }) | [] => {
-    const values = settings.map((one) => ({ name: one.name, ...(draw(one) ?? { text: "?" }) }));
-    const top = Math.max(...values.map(({ value = -1, p99 = value }) => p99));
-    if (settings.length < 2 || top < 0 || (figure === "Throughput" && !isClosedLoop)) return [];
-
-    const title = values.some(({ p99 }) => p99) ? `${figure}, with a tick at p99` : figure;
-    const texts = values.map(({ name, text }) => `${name}: ${text}`);
-    const x = {
-      type: "quantitative",
-      scale: { domainMin: 0, domainMax: top || 1 },
-      title: null,
-    } as const;
-    const spec = (width: number): TopLevelSpec => ({
-      config: CHART_CONFIG,
-      autosize: { type: "fit-x", contains: "padding" },
-      width,
-      height: 24 * values.length,
-      data: { values: values.map((one, row) => ({ ...one, name: texts[row] })) },
-      encoding: {
-        y: {
-          field: "name",
-          type: "nominal",
-          sort: null,
-          axis: { title: null, labelColor: "var(--ink)", labelLimit: 240 },
-        },
-      },
-      layer: [
-        {
-          mark: { type: "bar", height: 14, color: "var(--write)" },
-          encoding: { x: { ...x, field: "value" } },
-        },
-        {
-          mark: { type: "tick", size: 14, color: "var(--ink)" },
-          encoding: { x: { ...x, field: "p99" } },
-        },
-      ],
-    });
-    const label = `${figure}. ${texts.join("; ")}`.replaceAll("\u00a0", " ");
-    return { id: `figure-${i}`, title, label, spec };
-  });
 }
