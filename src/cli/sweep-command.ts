@@ -116,7 +116,7 @@ async function sweep(flags: Flags, args: readonly string[]): Promise<number> {
         formatLines([
           "",
           "Under load without faults:",
-          ...formatSweepTable(first, width, false),
+          ...formatSweepTable(first, width, "figures"),
           "",
         ]),
       ),

@@ -18,6 +18,8 @@ import {
 
 /** What the search knows about a share. */
 export interface SearchShare extends Pick<Share, "name" | "share" | "effects"> {
+  /** What a verdict calls it. Default: its name. */
+  readonly title?: string;
   /** The name of the test that its trials need. A cluster has only one. */
   readonly subject: string;
   /** As in `Job`. In a sweep, it is the index of its setting. */
@@ -133,7 +135,11 @@ export function judgeSearch(
   // The trials of a cluster that was stopped before its verdict show nothing.
   const ended = new Set(clusters.map(({ cluster }) => cluster));
   const judged = records.filter(({ cluster }) => ended.has(cluster));
-  const lacks = listLacks(shares, judged);
+  const titles = new Map(shares.map(({ name, title }) => [name, title]));
+  const lacks = listLacks(shares, judged).map((lack) => ({
+    ...lack,
+    share: titles.get(lack.share) ?? lack.share,
+  }));
   const untested = lacks.flatMap((lack) => excuse(lack) ?? []);
   const conclude = (status: Validity, deciding: readonly ClusterRecord[]): SearchVerdict => ({
     status,

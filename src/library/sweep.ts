@@ -40,6 +40,16 @@ type SweptOptions<Name extends string> = Omit<
   readonly nemesis?: DrawnKind | "all" | "none" | readonly DrawnKind[];
 };
 
+/** These options apply to all settings, so a comma in them separates nothing. */
+const COMMON_OPTIONS = [
+  "expect",
+  "simulate",
+  "allowUntested",
+  "nemesis",
+  "trials",
+  "faults",
+] as const;
+
 type Lists<Values> = {
   readonly [Name in keyof Values]?: readonly Exclude<Values[Name], undefined>[];
 };
@@ -52,12 +62,9 @@ export interface Sweep<Name extends string = DatabaseName> extends SweptOptions<
    * The values to compare, as in `{ writeQuorum: [1, 2] }` or `{ set: { WRITE_QUORUM: [1, 2] } }`.
    * Every combination is a setting.
    */
-  readonly compare: Lists<
-    Omit<
-      SweptOptions<string>,
-      "set" | "expect" | "simulate" | "allowUntested" | "nemesis" | "trials" | "faults"
-    >
-  > & { readonly set?: Lists<SettingsOf<NoInfer<Name>>> };
+  readonly compare: Lists<Omit<SweptOptions<string>, "set" | (typeof COMMON_OPTIONS)[number]>> & {
+    readonly set?: Lists<SettingsOf<NoInfer<Name>>>;
+  };
   /** The seed of the first run of each setting. Default: a random one. */
   readonly seed?: number;
 }
@@ -180,16 +187,6 @@ async function prepareSweep(
   for (const loaded of plan.databases.values()) reportUnusedFields(loaded, warn);
   return { plan, compared };
 }
-
-/** These options apply to all settings, so a comma in them separates nothing. */
-const COMMON_OPTIONS = [
-  "expect",
-  "simulate",
-  "allowUntested",
-  "nemesis",
-  "trials",
-  "faults",
-] as const;
 
 /**
  * Writes the values as on the command line, which is how the folder of a sweep records them.

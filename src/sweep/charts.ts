@@ -8,6 +8,10 @@ import type { SweepReport } from "./report.js";
 import type { SettingSummary } from "./rows.js";
 import { sumThroughput } from "./table.js";
 
+export interface SweepChart extends Chart {
+  readonly title: string;
+}
+
 /** What a chart shows of a setting. `p99` is drawn as a tick beyond the bar. */
 interface Bar {
   readonly value?: number;
@@ -37,8 +41,8 @@ const FIGURES: Record<string, (setting: SettingSummary) => Bar | null> = {
 };
 
 /** A chart for each figure that some setting has, with a bar for each setting. */
-export function listSweepCharts({ settings, isClosedLoop }: SweepReport) {
-  return Object.entries(FIGURES).flatMap(([figure, draw], i): (Chart & { title: string }) | [] => {
+export function listSweepCharts({ settings, isClosedLoop }: SweepReport): readonly SweepChart[] {
+  return Object.entries(FIGURES).flatMap(([figure, draw], i): SweepChart | [] => {
     const values = settings.map((one) => ({ name: one.name, ...(draw(one) ?? { text: "?" }) }));
     const top = Math.max(...values.map(({ value = -1, p99 = value }) => p99));
     if (settings.length < 2 || top < 0 || (figure === "Throughput" && !isClosedLoop)) return [];

@@ -1,7 +1,7 @@
 /** Turns the options of a sweep into its settings, and those into shares of a search. Starts nothing. */
 
 import { randomInt } from "node:crypto";
-import { range } from "es-toolkit";
+import { range, uniq } from "es-toolkit";
 import type { CheckName } from "../../checker/judge.js";
 import type { Remark } from "../../checker/run/run-record.js";
 import {
@@ -19,11 +19,14 @@ import { findLoadOptions } from "../config/further-tests.js";
 import { formatOptions, normalizeOptions, splitSettings, withOptions } from "../config/options.js";
 import { withoutFaults } from "../config/possible-faults.js";
 import { configureCluster, resolveTest, withSeed } from "../config/resolve-test.js";
+import type { Guarantees } from "../core/guarantees.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import type { ResolvedTest, TestSource } from "../core/resolved-test.js";
 import { hideInCommand, hideInOptions } from "../core/secrets.js";
 import { isRegister } from "../core/test-spec.js";
 import { UsageError } from "../core/usage-error.js";
+import { findUntestedPromise } from "../gate/conclusion.js";
+import type { SearchShare } from "../gate/evidence.js";
 import { joinShares, type SubjectShare } from "../gate/shares.js";
 import type { Given } from "../option.js";
 import { createCast } from "../plan/cast.js";
@@ -80,11 +83,67 @@ export const SHARES = {
   moreDown: "more nodes down",
 } as const;
 
+/** The name of a share of this setting, which is unique in the search. */
 export const nameShare = ({ index }: { readonly index: number }, name: string): string =>
   `${index}: ${name}`;
 
-export type PlannedSetting = NonNullable<ReturnType<typeof planSetting>>;
-export type PlannedSweep = Awaited<ReturnType<typeof planSweep>>;
+/** What the row of a setting needs besides the records. It is plain data, and names no code. */
+export interface SettingScope {
+  /** Its position in the sweep, from 0. Its records have it as their `group`. */
+  readonly index: number;
+  /** The options in which the settings differ, without secrets. */
+  readonly values: Setting;
+  /** Such as `R=2 W=2`. */
+  readonly name: string;
+  readonly nodeCount: number;
+  /** The checks that it must pass besides those of its test, because the user expects nothing. */
+  readonly goal: readonly CheckName[];
+  /** The checks that only the table needs. */
+  readonly shown: readonly CheckName[];
+  /** What theory or the definition promises under the faults of its test. */
+  readonly guarantees: Guarantees;
+  /** Its whole runs, which have a `count`, and then its walks. */
+  readonly shares: readonly SearchShare[];
+  /** What even a pass does not cover. */
+  readonly untested: readonly Remark[];
+  /** Why it cannot pass, if it lacks a fault that the definition names. */
+  readonly untestedPromise?: string;
+}
+
+/** A setting, with the tests that its clusters run. */
+export interface PlannedSetting extends SettingScope {
+  /** Its test with faults. It expects what the user does, or else what the database promises. */
+  readonly resolved: ResolvedTest;
+  readonly shares: readonly SubjectShare[];
+}
+
+/** What the report of a sweep needs besides the records. It is plain data, and names no code. */
+export interface SweepScope {
+  readonly settings: readonly SettingScope[];
+  /** The options that all settings have, without secrets. */
+  readonly fixed: Setting;
+  /** The title of the database, or those of all that are compared. */
+  readonly database: string;
+  readonly isSimulated: boolean;
+  /** Whether each client sends its next operation at once, so that the throughput is a result. */
+  readonly isClosedLoop: boolean;
+  /** The command that repeats the sweep, without secrets. */
+  readonly command: string;
+}
+
+/** A sweep that is ready to run. */
+export interface PlannedSweep extends SweepScope {
+  readonly settings: readonly PlannedSetting[];
+  /** The definitions, by the values of `--db`. */
+  readonly databases: ReadonlyMap<string, TestSource>;
+  readonly seed: number;
+  /** How often each setting is measured. */
+  readonly runs: number;
+  /** The number of clusters of the search, or null for as many as the machine has room for. */
+  readonly jobs: number | null;
+  /** For how long the search draws walks, after the whole runs. */
+  readonly forMs: number;
+}
 
 /**
  * Plans a sweep from the options, and logs the defaults that it adds. `args` are the same options as
@@ -95,7 +154,7 @@ export async function planSweep(
   flags: SweepFlags,
   args: readonly string[],
   log: (line: string) => void,
-) {
+): Promise<PlannedSweep> {
   const problems: string[] = [];
   const {
     runs = 1,
@@ -150,6 +209,7 @@ export async function planSweep(
   const added = { ...toOptions(usual), seed: givenSeed === undefined ? seed : undefined };
   const words = [...args, ...formatOptions(added)].map(quoteArgument);
   const command = hideInCommand(["npx kvtest sweep", ...words].join(" "));
+  const tests = settings.map(({ resolved }) => resolved.test);
   return {
     databases,
     settings,
@@ -158,7 +218,9 @@ export async function planSweep(
     runs,
     jobs,
     forMs,
+    database: uniq(tests.map(({ database }) => database.title ?? database.name)).join("; "),
     isSimulated,
+    isClosedLoop: tests.every(({ rate }) => rate === null),
     command,
   };
 }
@@ -198,7 +260,7 @@ function planSetting(
   source: TestSource,
   { index, values, runs }: { index: number; values: Setting; runs: number },
   refuse: (problem: string) => void,
-) {
+): PlannedSetting | null {
   const resolve = (loaded: TestSource): ResolvedTest | null => {
     const resolved = resolveTest(loaded);
     if (!resolved.ok) resolved.problems.forEach(refuse);
@@ -247,15 +309,11 @@ function planSetting(
   const ofTable: readonly CheckName[] = hasRegisters ? ["linearizable", "fresh", "durable"] : [];
   return {
     index,
-    /** The options in which the settings differ, without secrets. */
     values,
-    /** Such as `R=2 W=2`. */
     name: formatSetting(values),
-    /** Its test with faults. It expects what the user does, or else what the database promises. */
+    nodeCount: test.nodes.length,
     resolved,
-    /** The checks that it must pass besides, because the user expects nothing. */
     goal,
-    /** The checks that only the table needs. */
     shown: ofTable.filter((check) => ![...test.expectedChecks, ...goal].includes(check)),
     // Of the other faults, kvtest chooses only those that the database promises to survive.
     guarantees: database.guarantees(
@@ -265,11 +323,13 @@ function planSetting(
       (share): SubjectShare => ({
         ...share,
         name: nameShare({ index }, share.name),
+        title: share.name,
         subject: String(index),
         group: index,
       }),
     ),
     untested: listUntested(resolved, isChosen),
+    untestedPromise: findUntestedPromise(resolved)?.because,
   };
 }
 

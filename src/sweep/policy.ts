@@ -20,7 +20,8 @@ import {
   type SearchRecord,
 } from "../search/records.js";
 import { nameShare, type PlannedSetting, type PlannedSweep, SHARES } from "./plan.js";
-import { isOfSurvival, reviewRecords, type SettingSummary, summarizeSetting } from "./rows.js";
+import { isOfSurvival, listViolations, reviewRecords } from "./review.js";
+import { judgeSweep, type SettingSummary } from "./rows.js";
 
 /** The verdict of a sweep is a row for each setting. */
 export const createSweepPolicy = (sweep: PlannedSweep): Policy<readonly SettingSummary[]> => ({
@@ -40,7 +41,7 @@ export const createSweepPolicy = (sweep: PlannedSweep): Policy<readonly SettingS
       ({ group, summary }) => group === cluster.group && summary?.problem?.status === "invalid",
     ),
 
-  judge: (records) => sweep.settings.map((setting) => summarizeSetting(setting, records)),
+  judge: (records) => judgeSweep(sweep, records),
 });
 
 /** The time of a sweep counts from the end of the last whole run before the walks. */
@@ -69,7 +70,7 @@ function fitTest(
   const expectedChecks = open.length > 0 ? open : resolved.test.expectedChecks;
 
   // Replicas that differ are waited for, which takes time only if they are real.
-  const { violated } = reviewRecords(setting, records);
+  const violated = listViolations(setting, records);
   const hasDiverged = violated.some(({ checker }) => checker === "converges");
   return {
     resolved: { ...resolved, test: { ...resolved.test, expectedChecks } },
@@ -181,7 +182,7 @@ function listOpenChecks(
   setting: PlannedSetting,
   records: readonly SearchRecord[],
 ): readonly CheckName[] {
-  const { violated } = reviewRecords(setting, records);
+  const violated = listViolations(setting, records);
   const all = new Set([...setting.resolved.test.expectedChecks, ...setting.goal, ...setting.shown]);
   return [...all].filter((check) => !violated.some(({ checker }) => checker === check));
 }

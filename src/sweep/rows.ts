@@ -7,20 +7,29 @@ import { toValidity, type Validity } from "../../checker/verdict.js";
 import type { Setting } from "../config/axes.js";
 import { parseExpectation } from "../core/expectation.js";
 import type { Guarantees } from "../core/guarantees.js";
-import type { ServiceWithout } from "../core/trial.js";
 import { joinScores, LOST, type Score, STALE } from "../diagnosis/scorecard.js";
-import { findUntestedPromise } from "../gate/conclusion.js";
-import { judgeSearch } from "../gate/evidence.js";
+import { judgeSearch, type SearchVerdict } from "../gate/evidence.js";
 import {
   type ClusterRecord,
-  type JobLabel,
   keepSettled,
   listClusterRecords,
   listTrialRecords,
   type SearchRecord,
   type Speed,
 } from "../search/records.js";
-import { nameShare, type PlannedSetting, SHARES } from "./plan.js";
+import type { SettingScope, SweepScope } from "./plan.js";
+import {
+  findSurvival,
+  isMeasuring,
+  isNeeded,
+  isOfSurvival,
+  listClusters,
+  listScores,
+  type Review,
+  reviewRecords,
+  type Survival,
+  violates,
+} from "./review.js";
 
 /** A row of the scorecard, for all runs of a setting. `isExpected` says whether it is part of the goal. */
 export interface Property extends Score {
@@ -30,15 +39,6 @@ export interface Property extends Score {
   readonly broken?: string;
   /** The folder of a run that violates it. */
   readonly example?: string;
-}
-
-/** How many nodes may be down while the others read and write every key that is tried. */
-interface Survival {
-  readonly count: number;
-  /** The node without which they do not, although they do without any other. */
-  readonly except?: string;
-  /** What each outage has shown. */
-  readonly tried: readonly ServiceWithout[];
 }
 
 export interface SettingSummary {
@@ -73,180 +73,42 @@ export interface SettingSummary {
   readonly dirs: readonly string[];
 }
 
-const listScores = ({ summary }: ClusterRecord): readonly Score[] =>
-  summary?.outline.scorecard ?? [];
-const listViolated = (cluster: ClusterRecord): readonly Score[] =>
-  listScores(cluster).filter(({ status }) => status === "invalid");
-const violates = (cluster: ClusterRecord, name: string): boolean =>
-  listViolated(cluster).some((score) => score.name === name);
+/** The verdict of a sweep: a row for each setting. The records may be those of several parts. */
+export const judgeSweep = (
+  { settings }: SweepScope,
+  records: readonly SearchRecord[],
+): readonly SettingSummary[] => settings.map((setting) => summarizeSetting(setting, records));
 
-/** Whether a setting must pass this check, which is then not only there for the table. */
-const isNeeded = ({ shown }: PlannedSetting, { isExpected, checker }: Score): boolean =>
-  isExpected && !shown.some((check) => check === checker);
-
-/**
- * Reads the records of one setting as evidence. A cluster also expects what only the table needs, and
- * ends at a violation of that too. So its status here says only whether its trials count.
- */
-export function reviewRecords(setting: PlannedSetting, all: readonly SearchRecord[]) {
-  const own = all.filter((record) => record.group === setting.index);
-  const raw = listClusterRecords(own);
-  const violated = raw.flatMap(listViolated);
-  const isOpen = (score: Score): boolean =>
-    score.status === "unknown" &&
-    isNeeded(setting, score) &&
-    !violated.some(({ name }) => name === score.name);
-
-  const clusters = raw.map((cluster): ClusterRecord => {
-    const { summary, whole } = cluster;
-    const isMeasuring = whole?.share === nameShare(setting, SHARES.figures);
-    const open = isMeasuring ? undefined : listScores(cluster).find(isOpen);
-    const doubt = summary
-      ? (summary.problem?.because ?? (open && `A run left "${open.name}" open: ${open.detail}.`))
-      : cluster.because;
-    return { ...cluster, status: doubt === undefined ? "valid" : "unknown", because: doubt ?? "" };
-  });
-
-  // The first violation of a kind may cut its cluster short. Its trials are then simply made again.
-  const isFirstToRefute = (i: number): boolean =>
-    listViolated(raw[i]!).some(({ name }) => raw.findIndex((one) => violates(one, name)) === i);
-  const dropped = clusters.filter(({ status }, i) => status === "unknown" && isFirstToRefute(i));
-  const wholes = clusters.filter(({ whole }) => whole !== undefined);
-  const shares = setting.shares.filter((share) => !("draw" in share));
-  const trials = listTrialRecords(own).filter((trial) =>
-    shares.some(({ name }) => name === trial.share),
-  );
-  const records = [...trials, ...clusters.filter(({ whole }) => whole === undefined)].filter(
-    (record) => !dropped.some(({ cluster }) => cluster === record.cluster),
-  );
-
-  // Groups are worth a try only after each node was away alone, which also shows how long to wait.
-  const isEachTried =
-    listTried(setting, own, SHARES.oneDown).length === setting.resolved.test.nodes.length;
-  return {
-    /** The shares and the records of its search, without the whole runs. */
-    shares: shares.filter(
-      ({ name }) => isEachTried || name !== nameShare(setting, SHARES.moreDown),
-    ),
-    records,
-    wholes,
-    violated,
-    /** Why it cannot be recommended, whatever else it shows. */
-    missed: violated.find((score) => isNeeded(setting, score)),
-    failure: raw.find(({ summary }) => summary?.problem?.status === "invalid")?.summary?.problem,
-    /** A whole run that says why walks would be in vain, as when the nodes do not start. */
-    undecided: wholes.find((one) => one.status === "unknown" && listViolated(one).length === 0),
-  };
+/** What the properties of a setting rest on. */
+interface Evidence {
+  /** All its clusters. One that was interrupted counts only for its violations. */
+  readonly clusters: readonly ClusterRecord[];
+  /** The clusters with faults whose trials count. */
+  readonly counted: readonly ClusterRecord[];
+  /** What a pass still lacks, if anything. */
+  readonly lack: string | undefined;
 }
 
-/** Whether the job is a walk that shows how many nodes may be down with this setting. */
-export const isOfSurvival = (setting: PlannedSetting, { share }: JobLabel): boolean =>
-  [SHARES.oneDown, SHARES.moreDown].some((name) => share === nameShare(setting, name));
-
-/** The outages of the latest walk of this share that could be judged. Its cluster need not have ended. */
-const listTried = (setting: PlannedSetting, records: readonly SearchRecord[], name: string) =>
-  listTrialRecords(records).findLast(
-    ({ share, isWhole, services }) => isWhole && services && share === nameShare(setting, name),
-  )?.services ?? [];
-
-/** Returns null until it is known how many nodes may be down. */
-function findSurvival(setting: PlannedSetting, records: readonly SearchRecord[]): Survival | null {
-  const { length } = setting.resolved.test.nodes;
-  const singles = listTried(setting, records, SHARES.oneDown);
-  const groups = listTried(setting, records, SHARES.moreDown);
-  const tried = [...singles, ...groups];
-
-  const stop = singles.findIndex(({ blocked }) => blocked);
-  if (stop >= 0 && stop < length - 1) return { count: 0, tried };
-  if (singles.length < length || (length > 2 && groups.length === 0)) return null;
-
-  const count = 1 + groups.filter(({ blocked }) => !blocked).length;
-  return { count, except: singles[stop]?.nodes[0], tried };
-}
-
-export function summarizeSetting(
-  setting: PlannedSetting,
-  all: readonly SearchRecord[],
-): SettingSummary {
-  const { resolved, values, goal, guarantees } = setting;
-  const raw = listClusterRecords(all).filter((record) => record.group === setting.index);
-  // A cluster that was interrupted counts only for its violations.
-  const { shares, records, wholes, missed, failure } = reviewRecords(setting, keepSettled(all));
-  // The figures were measured, whatever became of the run afterwards.
-  const measuring = wholes.filter(
-    ({ whole, summary }) => summary && whole!.share === nameShare(setting, SHARES.figures),
-  );
-
+function summarizeSetting(setting: SettingScope, all: readonly SearchRecord[]): SettingSummary {
+  const { values, guarantees } = setting;
+  const review = reviewRecords(setting, keepSettled(all));
+  const { shares, records, wholeRuns } = review;
   const search = shares.length > 0 ? judgeSearch(shares, records) : null;
-  const planned = sumBy(setting.shares, ({ count = 0 }) => count);
-  const isUnfinished =
-    wholes.length < planned ||
-    search?.missing?.nextStep === "the-run-was-interrupted" ||
-    (missed && search?.missing);
-  const lack = [
-    failure && "It was not tested further after its failure.",
-    wholes.find(({ status }) => status === "unknown")?.because,
-    isUnfinished ? "The sweep ended before it was tested." : undefined,
-    search?.status === "unknown" ? (search.missing ?? search.deciding[0])?.because : undefined,
-  ]
-    .find((text) => text !== undefined)
-    ?.replaceAll(`of ${nameShare(setting, "")}`, "of ");
 
-  const counted = [...listClusterRecords(records), ...wholes].filter(
+  // The figures were measured, whatever became of the run afterwards.
+  const measuring = wholeRuns.filter((one) => one.summary && isMeasuring(setting, one));
+  const counted = [...listClusterRecords(records), ...wholeRuns].filter(
     (one) => one.status === "valid" && !measuring.includes(one),
   );
-  const properties = uniqBy(raw.flatMap(listScores), ({ name }) => name).map((first): Property => {
-    const { name, checker } = first;
-    const isExpected =
-      goal.length > 0 ? goal.some((check) => check === checker) : isNeeded(setting, first);
-    const promise = findGuarantee(first, guarantees);
-    const refuting = raw.filter((one) => violates(one, name));
-    if (refuting.length > 0) {
-      const example = refuting.find(({ summary }) => summary?.dir)?.summary?.dir ?? undefined;
-      return {
-        ...joinScores(name, refuting.map(listScores)),
-        isExpected,
-        guarantee: null,
-        broken: promise,
-        example,
-      };
-    }
-
-    // What a cluster has left open because it ended at a violation is for the others to say.
-    const rows = counted
-      .filter((one) =>
-        listScores(one).some(
-          (score) =>
-            score.name === name && (score.status === "valid" || one.summary!.proven !== "invalid"),
-        ),
-      )
-      .map(listScores);
-    const score = joinScores(name, rows);
-    const known = { isExpected, guarantee: promise ?? null };
-    if (lack === undefined && rows.length > 0) return { ...score, ...known };
-
-    // What has held so far is shown, but the walks that are missing may still refute it.
-    const answer = score.status === "valid" ? `${score.answer}?` : "?";
-    const detail = lack ?? "no run with faults has decided it";
-    return { name, checker, status: "unknown", answer, detail, ...known };
-  });
+  const clusters = listClusters(setting, all);
+  const lack = explainLack(setting, review, search);
+  const properties = uniqBy(clusters.flatMap(listScores), ({ name }) => name).map((score) =>
+    judgeProperty(setting, score, { clusters, counted, lack }),
+  );
 
   const expected = properties.filter(({ isExpected }) => isExpected);
-  const open = expected.find(({ status }) => status === "unknown");
-  const doubt = [
-    lack,
-    findUntestedPromise(resolved)?.because,
-    open && `${open.name}: ${open.detail}.`,
-    expected.length === 0 ? "Nothing is expected of it; add --expect." : undefined,
-  ].find((text) => text !== undefined);
-  const violated = missed && (expected.find(({ status }) => status === "invalid") ?? missed);
-  const against = failure?.because ?? (violated && `A run violated "${violated.name}".`);
-
-  const { among = 0, total = 0 } = joinScores(STALE, measuring.map(listScores));
-  const untested = [...setting.untested, ...(search?.untested ?? [])].map(({ what, why }) => ({
-    what: [what.replace(nameShare(setting, ""), "")],
-    why,
-  }));
+  const against = explainViolation(review, expected);
+  const doubt = lack ?? setting.untestedPromise ?? explainOpenGoal(expected);
   return {
     name: setting.name,
     setting: values,
@@ -255,21 +117,119 @@ export function summarizeSetting(
       .join(", "),
     status: toValidity({ isViolated: against !== undefined, isUndecided: doubt !== undefined }),
     because: against ?? doubt ?? "",
-    hasFailed: failure !== undefined,
+    hasFailed: review.failure !== undefined,
     properties,
+    ...joinFigures(measuring),
+    survives: findSurvival(setting, all),
+    obstacle: listTrialRecords(all).findLast((one) => isOfSurvival(setting, one))?.aim?.obstacle,
+    assumes: guarantees.assumes,
+    untested: listUntested(setting, search, counted),
+    dirs: clusters.flatMap(({ summary }) => summary?.dir ?? []),
+  };
+}
+
+/** Says what a pass still lacks, if anything. `search` is null if the setting has no walks. */
+function explainLack(
+  setting: SettingScope,
+  { wholeRuns, missed, failure }: Review,
+  search: SearchVerdict | null,
+): string | undefined {
+  if (failure !== undefined) return "It was not tested further after its failure.";
+
+  const undecided = wholeRuns.find(({ status }) => status === "unknown");
+  if (undecided !== undefined) return undecided.because;
+
+  const missing = search?.missing;
+  const isUnfinished =
+    wholeRuns.length < sumBy(setting.shares, ({ count = 0 }) => count) ||
+    missing?.nextStep === "the-run-was-interrupted" ||
+    (missed !== undefined && missing !== undefined);
+  if (isUnfinished) return "The sweep ended before it was tested.";
+
+  return search?.status === "unknown" ? (missing ?? search.deciding[0])?.because : undefined;
+}
+
+/** Joins what all runs say about one row of the scorecard. `first` is that row in one of them. */
+function judgeProperty(
+  setting: SettingScope,
+  first: Score,
+  { clusters, counted, lack }: Evidence,
+): Property {
+  const { name, checker } = first;
+  const { goal, guarantees } = setting;
+  const isExpected =
+    goal.length > 0 ? goal.some((check) => check === checker) : isNeeded(setting, first);
+  const promise = findGuarantee(first, guarantees);
+
+  const refuting = clusters.filter((one) => violates(one, name));
+  if (refuting.length > 0) {
+    const example = refuting.find(({ summary }) => summary?.dir)?.summary?.dir ?? undefined;
+    const score = joinScores(name, refuting.map(listScores));
+    return { ...score, isExpected, guarantee: null, broken: promise, example };
+  }
+
+  const scorecards = counted.filter((one) => speaksOf(one, name)).map(listScores);
+  const score = joinScores(name, scorecards);
+  const known = { isExpected, guarantee: promise ?? null };
+  if (lack === undefined && scorecards.length > 0) return { ...score, ...known };
+
+  // What has held so far is shown, but the walks that are missing may still refute it.
+  const answer = score.status === "valid" ? `${score.answer}?` : "?";
+  const detail = lack ?? "no run with faults has decided it";
+  return { name, checker, status: "unknown", answer, detail, ...known };
+}
+
+/** What a cluster has left open because it ended at a violation is for the others to say. */
+const speaksOf = (cluster: ClusterRecord, name: string): boolean =>
+  listScores(cluster).some(
+    (score) =>
+      score.name === name && (score.status === "valid" || cluster.summary!.proven !== "invalid"),
+  );
+
+/** States the evidence against a setting, if there is any. A violation of the goal comes before another. */
+function explainViolation(
+  { failure, missed }: Review,
+  expected: readonly Property[],
+): string | undefined {
+  if (failure !== undefined) return failure.because;
+  if (missed === undefined) return undefined;
+
+  const violated = expected.find(({ status }) => status === "invalid") ?? missed;
+  return `A run violated "${violated.name}".`;
+}
+
+/** Says why the runs do not show that the goal is met, if they do not. */
+function explainOpenGoal(expected: readonly Property[]): string | undefined {
+  if (expected.length === 0) return "Nothing is expected of it; add --expect.";
+
+  const open = expected.find(({ status }) => status === "unknown");
+  return open && `${open.name}: ${open.detail}.`;
+}
+
+function listUntested(
+  setting: SettingScope,
+  search: SearchVerdict | null,
+  counted: readonly ClusterRecord[],
+): readonly Untested[] {
+  const remarks = [...setting.untested, ...(search?.untested ?? [])];
+  const passed = counted.find(({ summary }) => summary!.proven === "valid");
+  return [
+    ...remarks.map(({ what, why }) => ({ what: [what], why })),
+    ...(passed?.summary!.outline.untested ?? []),
+  ];
+}
+
+/** The figures of the runs without faults. */
+function joinFigures(
+  measuring: readonly ClusterRecord[],
+): Pick<SettingSummary, "staleShare" | "reads" | "read" | "write" | "wasBusy"> {
+  const { among = 0, total = 0 } = joinScores(STALE, measuring.map(listScores));
+  return {
     staleShare: total >= READS_MIN ? among / total : null,
     reads: { stale: among, total },
     read: joinSpeeds(measuring, "read"),
     write: joinSpeeds(measuring, "write"),
-    survives: findSurvival(setting, all),
-    obstacle: listTrialRecords(all).findLast((one) => isOfSurvival(setting, one))?.aim?.obstacle,
     wasBusy: measuring.some(({ summary }) => summary!.figures?.wasBusy),
-    assumes: guarantees.assumes,
-    untested: [
-      ...untested,
-      ...(counted.find((one) => one.summary!.proven === "valid")?.summary!.outline.untested ?? []),
-    ],
-    dirs: raw.flatMap(({ summary }) => summary?.dir ?? []),
   };
 }
 

@@ -52,8 +52,17 @@ export interface SweepControls {
   readonly onInterrupted?: (report: SweepReport) => void;
 }
 
+export interface WrittenSweep {
+  /** The folder with its page and its `sweep.json`. */
+  readonly dir: string;
+  readonly report: SweepReport;
+}
+
 /** @throws UsageError if this machine cannot run the tests, or no setting runs because of a mistake */
-export async function runPlannedSweep(plan: PlannedSweep, controls: SweepControls) {
+export async function runPlannedSweep(
+  plan: PlannedSweep,
+  controls: SweepControls,
+): Promise<WrittenSweep> {
   const { settings, seed } = plan;
   const { out, signal, observer } = controls;
   await requireResourcesOfAll(

@@ -25,6 +25,9 @@ export interface SweepColumn {
   readonly isFigure?: boolean;
 }
 
+/** The first table of a sweep has only the figures, which the load without faults gives. */
+export type TableContent = "figures" | "all";
+
 /** The sentence above the table. It names the values of `--set` that all rows share. */
 export function describeSweep({ settings, fixed, database, faults }: SweepReport): string {
   // A sweep chooses the settings of the workload itself, and only the page lists them.
@@ -128,13 +131,15 @@ export function listColumns({
 const UNEQUAL_LOAD = 1.25;
 
 /** Says what limits the figures, and why a cell is "?" although its setting has a verdict. */
-export function listNotes(report: SweepReport, isWhole = true): readonly string[] {
+export function listNotes(report: SweepReport, content: TableContent = "all"): readonly string[] {
   const { settings, isClosedLoop } = report;
   const byNote = new Map<string, string[]>();
   for (const one of settings) {
     const { name, properties, status, write, read, wasBusy, obstacle } = one;
     const open = listColumns(report)
-      .filter(({ format }) => isWhole && status !== "unknown" && format(one).endsWith("?"))
+      .filter(
+        ({ format }) => content === "all" && status !== "unknown" && format(one).endsWith("?"),
+      )
       .flatMap(({ title }) => findProperty(one, title) ?? []);
     const notes = [
       ...Object.entries(groupBy(open, ({ detail }) => detail)).map(
@@ -169,13 +174,12 @@ export function listNotes(report: SweepReport, isWhole = true): readonly string[
 
 /**
  * Formats the table with one line for each setting, and with its notes. If that is wider than `width`,
- * the guarantees are left to the page, and then the settings get numbers. `isWhole` is false for the
- * first table, which has only the figures.
+ * the guarantees are left to the page, and then the settings get numbers.
  */
 export function formatSweepTable(
   report: SweepReport,
   width: number,
-  isWhole = true,
+  content: TableContent = "all",
 ): readonly string[] {
   const { settings } = report;
   const format = (columns: readonly SweepColumn[], isNumbered = false): readonly string[] => {
@@ -191,7 +195,7 @@ export function formatSweepTable(
     return formatTable([...head, ...rows].filter((row) => row.some(Boolean)));
   };
 
-  const all = listColumns(report).filter(({ isFigure }) => isWhole || isFigure);
+  const all = listColumns(report).filter(({ isFigure }) => content === "all" || isFigure);
   const fewer = all.filter(({ title }) => title !== "guarantees");
   const table = [format(all), format(fewer)].find((lines) =>
     lines.every(({ length }) => length <= width),
@@ -200,6 +204,6 @@ export function formatSweepTable(
   const some = settings.some((one) => formatStale(one) === SOME)
     ? [`${SOME}: there were stale reads, but none under the load without faults`]
     : [];
-  const notes = [...names, ...some, ...listNotes(report, isWhole)];
+  const notes = [...names, ...some, ...listNotes(report, content)];
   return [...(table ?? format(fewer, true)), ...notes.flatMap((note) => wrap(note, width))];
 }

@@ -1,0 +1,169 @@
+/** Reads the records of one setting as evidence, for its next job and for its row. Pure. */
+
+import type { ServiceWithout } from "../core/trial.js";
+import type { Score } from "../diagnosis/scorecard.js";
+import type { SearchShare } from "../gate/evidence.js";
+import {
+  type ClusterRecord,
+  type JobLabel,
+  listClusterRecords,
+  listTrialRecords,
+  type RunSummary,
+  type SearchRecord,
+} from "../search/records.js";
+import { nameShare, type SettingScope, SHARES } from "./plan.js";
+
+/** What the records say about one setting. */
+export interface Review {
+  /** The shares of its walks that are due. */
+  readonly shares: readonly SearchShare[];
+  /** The records of its walks, and of their clusters. */
+  readonly records: readonly SearchRecord[];
+  /** The clusters that have run a whole test. */
+  readonly wholeRuns: readonly ClusterRecord[];
+  /** Why it cannot be recommended, whatever else it shows. */
+  readonly missed: Score | undefined;
+  /** Its first crash or hang. */
+  readonly failure: RunSummary["problem"];
+  /** A whole run that says why walks would be in vain, as when the nodes do not start. */
+  readonly undecided: ClusterRecord | undefined;
+}
+
+/** How many nodes may be down while the others read and write every key that is tried. */
+export interface Survival {
+  readonly count: number;
+  /** The node without which they do not, although they do without any other. */
+  readonly except?: string;
+  /** What each outage has shown. */
+  readonly tried: readonly ServiceWithout[];
+}
+
+export const listScores = ({ summary }: ClusterRecord): readonly Score[] =>
+  summary?.outline.scorecard ?? [];
+const listViolated = (cluster: ClusterRecord): readonly Score[] =>
+  listScores(cluster).filter(({ status }) => status === "invalid");
+export const violates = (cluster: ClusterRecord, name: string): boolean =>
+  listViolated(cluster).some((score) => score.name === name);
+
+/** Whether a setting must pass this check, which is then not only there for the table. */
+export const isNeeded = ({ shown }: SettingScope, { isExpected, checker }: Score): boolean =>
+  isExpected && !shown.some((check) => check === checker);
+
+/** The clusters of this setting, as they were recorded. */
+export const listClusters = (
+  { index }: SettingScope,
+  records: readonly SearchRecord[],
+): readonly ClusterRecord[] => listClusterRecords(records).filter(({ group }) => group === index);
+
+/** The scores that the runs of this setting have violated. */
+export const listViolations = (
+  setting: SettingScope,
+  records: readonly SearchRecord[],
+): readonly Score[] => listClusters(setting, records).flatMap(listViolated);
+
+/** Whether the cluster has run the load without faults that gives the figures of this setting. */
+export const isMeasuring = (setting: SettingScope, { whole }: ClusterRecord): boolean =>
+  whole?.share === nameShare(setting, SHARES.figures);
+
+/**
+ * A cluster also expects what only the table needs, and ends at a violation of that too. So its status
+ * in a review says only whether its trials count.
+ */
+export function reviewRecords(setting: SettingScope, all: readonly SearchRecord[]): Review {
+  const own = all.filter((record) => record.group === setting.index);
+  const violated = listViolations(setting, own);
+  const clusters = listClusterRecords(own).map((cluster): ClusterRecord => {
+    const doubt = findDoubt(setting, cluster, violated);
+    return { ...cluster, status: doubt === undefined ? "valid" : "unknown", because: doubt ?? "" };
+  });
+
+  const shares = setting.shares.filter(({ count }) => count === undefined);
+  const trials = listTrialRecords(own).filter((trial) =>
+    shares.some(({ name }) => name === trial.share),
+  );
+  const cutShort = listCutShort(clusters);
+  const records = [...trials, ...clusters.filter(({ whole }) => whole === undefined)].filter(
+    (record) => !cutShort.some(({ cluster }) => cluster === record.cluster),
+  );
+
+  const wholeRuns = clusters.filter(({ whole }) => whole !== undefined);
+  const problems = clusters.map(({ summary }) => summary?.problem);
+  return {
+    shares: shares.filter((share) => isDue(setting, share, own)),
+    records,
+    wholeRuns,
+    missed: violated.find((score) => isNeeded(setting, score)),
+    failure: problems.find((problem) => problem?.status === "invalid"),
+    undecided: wholeRuns.find((one) => one.status === "unknown" && listViolated(one).length === 0),
+  };
+}
+
+/** Says why the trials of a cluster do not count, if they do not. `violated` is what any run has refuted. */
+function findDoubt(
+  setting: SettingScope,
+  cluster: ClusterRecord,
+  violated: readonly Score[],
+): string | undefined {
+  const { summary, because } = cluster;
+  if (summary === undefined) return because;
+  if (summary.problem !== undefined) return summary.problem.because;
+  if (isMeasuring(setting, cluster)) return undefined;
+
+  const open = listScores(cluster).find(
+    (score) =>
+      score.status === "unknown" &&
+      isNeeded(setting, score) &&
+      !violated.some(({ name }) => name === score.name),
+  );
+  return open && `A run left "${open.name}" open: ${open.detail}.`;
+}
+
+/** The first violation of a kind may cut its cluster short. Its trials are then simply made again. */
+function listCutShort(clusters: readonly ClusterRecord[]): readonly ClusterRecord[] {
+  const isFirstToRefute = (cluster: ClusterRecord): boolean =>
+    listViolated(cluster).some(
+      ({ name }) => clusters.find((one) => violates(one, name)) === cluster,
+    );
+  return clusters.filter((cluster) => cluster.status === "unknown" && isFirstToRefute(cluster));
+}
+
+/** Groups are worth a try only after each node was away alone, which also shows how long to wait. */
+const isDue = (
+  setting: SettingScope,
+  share: SearchShare,
+  records: readonly SearchRecord[],
+): boolean =>
+  share.name !== nameShare(setting, SHARES.moreDown) ||
+  listTried(setting, records, SHARES.oneDown).length === setting.nodeCount;
+
+/** Whether the job is a walk that shows how many nodes may be down with this setting. */
+export const isOfSurvival = (setting: SettingScope, { share }: JobLabel): boolean =>
+  [SHARES.oneDown, SHARES.moreDown].some((name) => share === nameShare(setting, name));
+
+/** The outages of the latest walk of this share that could be judged. Its cluster need not have ended. */
+const listTried = (
+  setting: SettingScope,
+  records: readonly SearchRecord[],
+  name: string,
+): readonly ServiceWithout[] =>
+  listTrialRecords(records).findLast(
+    (trial) => trial.isWhole && trial.services && trial.share === nameShare(setting, name),
+  )?.services ?? [];
+
+/** Returns null until it is known how many nodes may be down. */
+export function findSurvival(
+  setting: SettingScope,
+  records: readonly SearchRecord[],
+): Survival | null {
+  const { nodeCount } = setting;
+  const singles = listTried(setting, records, SHARES.oneDown);
+  const groups = listTried(setting, records, SHARES.moreDown);
+  const tried = [...singles, ...groups];
+
+  const stop = singles.findIndex(({ blocked }) => blocked);
+  if (stop >= 0 && stop < nodeCount - 1) return { count: 0, tried };
+  if (singles.length < nodeCount || (nodeCount > 2 && groups.length === 0)) return null;
+
+  const count = 1 + groups.filter(({ blocked }) => !blocked).length;
+  return { count, except: singles[stop]?.nodes[0], tried };
+}
