@@ -10,15 +10,19 @@ import { Command } from "commander";
 import { difference } from "es-toolkit";
 import { formatList, wrap } from "../../checker/base/text.js";
 import { formatSetting, SWEPT_OPTIONS } from "../config/axes.js";
+import { completeObserver } from "../core/observer.js";
+import { quoteArgument } from "../core/quote-argument.js";
 import { escapeInvisible } from "../diagnosis/format.js";
 import { abbreviateUntested } from "../diagnosis/outline.js";
+import { createDirectory, formatRunId } from "../directory/create-run.js";
 import { runSweep } from "../library/sweep.js";
 import { WALKING_TIME } from "../search/flags.js";
 import { SWEEP_FILES } from "../sweep/files.js";
 import { KEYS, MEASURING_TIME, planSweep, RATE, type SweepFlags, WORKLOAD } from "../sweep/plan.js";
 import type { SweepReport } from "../sweep/report.js";
 import { describeSweep, formatSweepTable } from "../sweep/table.js";
-import { EXIT, exitCodeOf } from "./exit.js";
+import type { WrittenSweep } from "../sweep/write-sweep.js";
+import { EXIT, exitCodeOf, warn } from "./exit.js";
 import { addProjectDatabase, allowOnly } from "./given-options.js";
 import { ProgressLine } from "./progress-line.js";
 import { describeSearch, relativePath } from "./progress-text.js";
@@ -28,6 +32,7 @@ import { readTerminalStyle } from "./verdict-text.js";
 
 interface Flags extends SweepFlags {
   readonly out: string;
+  readonly merge?: readonly string[];
   readonly list?: boolean;
   readonly json?: boolean;
   readonly quiet?: boolean;
@@ -39,6 +44,8 @@ export function sweepCommand(): Command {
     .option("--runs <n>", "how often each setting is measured (default: 1)")
     .option("--jobs <n>", "clusters of the search (default: as many as the machine has room for)")
     .option("--seed <n>", "seed of the first run of each setting")
+    .option("--shard <k/n>", "run part k of n, such as 1/3, to search on several machines")
+    .option("--merge <paths...>", "combine the results of all parts, and run nothing")
     .option("--list", "list the settings and run nothing")
     .option("--out <dir>", "directory for the results", "runs")
     .option("--json", "print the summary as JSON")
@@ -64,15 +71,27 @@ The default workload is ${WORKLOAD} on ${KEYS} keys, without compare-and-set
 if a mode does not promise it. Beside the page, ${SWEEP_FILES.summary} has the data,
 and ${SWEEP_FILES.chart} the first chart.
 
+Each part of --shard measures and searches all settings, with a seed of its own.
+--merge recommends a setting only if all parts have finished.
+
 Examples:
   kvtest sweep --mode quorum --simulate
   kvtest sweep --db redis --set wait=0..2 --nemesis partition,kill
   kvtest sweep --mode leader,raft --nodes 3,5 --rate max
+  kvtest sweep --mode quorum --shard 1/3 --out results
+  kvtest sweep --merge results
 
 Exit codes: 0 a setting is recommended, 1 no setting meets the expectation,
 2 the runs cannot tell, 254 invalid input`,
     )
     .action(async () => {
+      allowOnly(command, "merge", ["out", "json", "quiet"]);
+      const flags = command.opts<Flags>();
+      if (flags.merge !== undefined) {
+        process.exitCode = await merge(flags.merge, flags);
+        return;
+      }
+
       allowOnly(command, "list", [...Object.keys(SWEPT_OPTIONS), "for", "runs", "seed", "quiet"]);
       const added = await addProjectDatabase(command);
       process.exitCode = await sweep(command.opts(), [...process.argv.slice(3), ...added]);
@@ -92,12 +111,12 @@ async function sweep(flags: Flags, args: readonly string[]): Promise<number> {
   }
 
   // An interrupted sweep prints its table at once. What the clusters find while they stop follows in words.
-  const width = Math.max(60, Math.min(100, readTerminalStyle().columns));
+  const width = readWidth();
   let printed: SweepReport | null = null;
   const printTable = (report: SweepReport): void => {
     const lines = printed
       ? listLateViolations(printed, report).flatMap((line) => wrap(line, width))
-      : ["", ...wrap(describeSweep(report), width), "", ...formatSweepTable(report, width)];
+      : formatComparison(report, width);
     if (lines.length > 0 && flags.json !== true) process.stdout.write(`${formatLines(lines)}\n`);
     printed = report;
   };
@@ -124,10 +143,45 @@ async function sweep(flags: Flags, args: readonly string[]): Promise<number> {
   }).finally(() => shutdown.release());
 
   printTable(report);
-  const result =
-    flags.json === true ? JSON.stringify({ dir, ...report }) : formatResult(report, dir, width);
-  process.stdout.write(`${result}\n`);
+  printResult({ dir, report }, flags);
+  if (!quiet && plan.part.count > 1) {
+    const command = `npx kvtest sweep --merge ${quoteArgument(flags.out)}`;
+    process.stdout.write(`This is only one part. When all have finished: ${command}\n`);
+  }
   return exitCodeOf(status);
+}
+
+/** Prints the results of all parts as those of one sweep, and writes its page. Returns the exit code. */
+async function merge(paths: readonly string[], flags: Flags): Promise<number> {
+  const { mergeSweep } = await import("../sweep/parts.js");
+  const { writeSweep } = await import("../sweep/write-sweep.js");
+  const { out, json } = flags;
+  const report = mergeSweep(paths);
+
+  const dir = join(out, createDirectory(out, `${formatRunId(new Date())}-sweep-merged`));
+  const observer = completeObserver({ warning: warn });
+  const written = await writeSweep(report, dir, { out, observer });
+
+  if (json !== true && report.settings.length > 0) {
+    process.stdout.write(`${formatLines(formatComparison(report, readWidth()))}\n`);
+  }
+  printResult(written, flags);
+  return exitCodeOf(report.recommendation.status);
+}
+
+const readWidth = (): number => Math.max(60, Math.min(100, readTerminalStyle().columns));
+
+const formatComparison = (report: SweepReport, width: number): readonly string[] => [
+  "",
+  ...wrap(describeSweep(report), width),
+  "",
+  ...formatSweepTable(report, width),
+];
+
+function printResult({ dir, report }: WrittenSweep, { json }: Flags): void {
+  const result =
+    json === true ? JSON.stringify({ dir, ...report }) : formatResult(report, dir, readWidth());
+  process.stdout.write(`${result}\n`);
 }
 
 /** A sentence for each setting that has violated more than the table `before` shows. */

@@ -13,7 +13,13 @@ import {
   listClusterRecords,
   type SearchRecord,
 } from "../search/records.js";
-import { findDifference, findResultFolders, type ResultsHeader } from "../search/results-file.js";
+import {
+  findDifference,
+  findResultFolders,
+  type ResultsFile,
+  type ResultsHeader,
+  type ResultsLine,
+} from "../search/results-file.js";
 import type { SavedBaseline } from "../search/summary.js";
 import { canConclude, concludeSearch } from "./conclusion.js";
 import { type RecordedSearch, readSuiteFile, type SuiteFile } from "./suite-file.js";
@@ -45,6 +51,9 @@ export function mergeParts(paths: readonly string[], name: string): MergedParts 
     ...files
       .filter(({ header }) => header.version !== version)
       .map(({ dir, header }) => `${dir}: results of kvtest ${header.version}, not ${version}`),
+    ...files
+      .filter(({ header }) => header.writer === "sweep")
+      .map(({ dir }) => `${dir}: results of a sweep (kvtest sweep --merge joins those)`),
   ];
   if (files.length + problems.length === 0) {
     problems.push(`${paths.join(", ")}: no results of a suite or a campaign`);
@@ -61,7 +70,8 @@ export function mergeParts(paths: readonly string[], name: string): MergedParts 
   return { header, results };
 }
 
-function listGaps(files: readonly SuiteFile[]): readonly string[] {
+/** Says why these files are not all parts of one search, each finished and intact. There must be one. */
+export function listGaps(files: readonly ResultsFile<ResultsLine>[]): readonly string[] {
   const first = files[0]!;
   const { part, program } = first.header;
   const finished = new Set(files.flatMap((one) => (one.isFinished ? one.header.part.index : [])));

@@ -77,6 +77,8 @@ export interface RunSweepOptions extends CallOptions {
   readonly runs?: number;
   /** The number of clusters of the search. Default: as many as the machine has room for. */
   readonly jobs?: number;
+  /** Runs one of several parts, such as "1/3". Each tests all settings, and `kvtest sweep --merge` joins them. Default: all. */
+  readonly shard?: `${number}/${number}`;
 }
 
 /** A row of the table. Its scores are the sums of all runs of the setting. */
@@ -172,13 +174,18 @@ async function prepareSweep(
   options: RunSweepOptions,
   warn: (text: string) => void,
 ) {
-  requireKnownOptions(options, ["for", "runs", "jobs"]);
+  requireKnownOptions(options, ["for", "runs", "jobs", "shard"]);
   requireUnits(sweep);
   requireUnits({ database: sweep.database, ...sweep.compare });
   const { given, compared } = readSweep(sweep);
 
   const { planSweep } = await import("../sweep/plan.js");
-  const flags = { ...given, for: options.for, runs: options.runs?.toString() };
+  const flags = {
+    ...given,
+    for: options.for,
+    runs: options.runs?.toString(),
+    shard: options.shard,
+  };
   const plan = await planSweep(
     { ...flags, jobs: options.jobs, out: options.out },
     formatOptions(flags),

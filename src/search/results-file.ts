@@ -35,6 +35,8 @@ const headerSchema = z.object({
   kind: z.literal("header"),
   version: z.string(),
   startedAt: z.string(),
+  /** What has written the file, such as "sweep". It decides which kinds of lines follow. */
+  writer: z.string().optional(),
   /** The folder of the file, as the paths in it begin. */
   dir: z.string(),
   /** The suite file, as the user named it. */
@@ -152,6 +154,7 @@ export function openResultsFile<Line extends ResultsLine>(
     kind: "header",
     version: readVersionOfKvtest(),
     startedAt: startedAt.toISOString(),
+    writer: name,
     dir: "",
     file,
     seed,

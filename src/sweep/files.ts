@@ -1,4 +1,4 @@
-/** The files that a sweep writes into its folder, besides the results of its search. */
+/** The files that a sweep writes into its folder. */
 
 export const SWEEP_FILES = {
   summary: "sweep.json",
@@ -6,3 +6,6 @@ export const SWEEP_FILES = {
   /** The first chart of the page: write latency, or throughput with `--rate max`. */
   chart: "chart.svg",
 } as const;
+
+/** The name of a sweep's `results.jsonl`, which is in its header and in the name of its folder. */
+export const SWEEP_RESULTS = "sweep";

@@ -30,7 +30,8 @@ export async function renderSweep(report: SweepReport, dir: string): Promise<str
       html`<figure><figcaption><h3>${chart.title}</h3></figcaption>${await renderChart(chart, CHART_WIDTHS)}</figure>`,
     );
   }
-  const about = `Latencies and stale reads are without faults, on ${report.isSimulated ? "a simulated network" : "this machine"}.`;
+  const machines = report.merged ? "the machines of the parts" : "this machine";
+  const about = `Latencies and stale reads are without faults, on ${report.isSimulated ? "a simulated network" : machines}.`;
 
   return renderExperimentPage({
     kind: "sweep",

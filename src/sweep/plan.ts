@@ -37,14 +37,16 @@ import { findMode, MODES } from "../reference/modes/modes.js";
 import { REFERENCE } from "../reference/reference.js";
 import { DEFAULT_STORE_NODES } from "../reference/settings.js";
 import { readSearchFlags, WALKING_TIME } from "../search/flags.js";
-import { WHOLE } from "../search/parts.js";
+import { findSeedOfPart, type Part, readWantedPart, WHOLE } from "../search/parts.js";
 import { findUnfinished } from "../search/results-file.js";
 import { WORKLOADS } from "../workload/presets.js";
+import { SWEEP_RESULTS } from "./files.js";
 
 /** The options of `kvtest sweep`, by their names in camel case. They have not been validated. */
 export interface SweepFlags extends Given {
   readonly db?: string;
   readonly out?: string;
+  readonly shard?: string;
 }
 
 /** Repeated values hide stale reads, so sweeps use distinct values by default. */
@@ -136,7 +138,10 @@ export interface PlannedSweep extends SweepScope {
   readonly settings: readonly PlannedSetting[];
   /** The definitions, by the values of `--db`. */
   readonly databases: ReadonlyMap<string, TestSource>;
+  /** The seed of the whole sweep. Each part derives its own from it. */
   readonly seed: number;
+  /** Every part measures and searches all settings. */
+  readonly part: Part;
   /** How often each setting is measured. */
   readonly runs: number;
   /** The number of clusters of the search, or null for as many as the machine has room for. */
@@ -162,9 +167,10 @@ export async function planSweep(
     seed: givenSeed,
     forMs: givenMs,
   } = readSearchFlags({ ...flags, for: flags["for"] ?? WALKING_TIME }, problems);
+  const part = readWantedPart(flags.shard, problems) ?? WHOLE;
   const seed =
     givenSeed ??
-    findUnfinished(flags.out ?? "runs", "sweep", WHOLE)?.header.seed ??
+    findUnfinished(flags.out ?? "runs", SWEEP_RESULTS, part)?.header.seed ??
     randomInt(2 ** 31);
 
   const { db = REFERENCE } = flags;
@@ -181,7 +187,7 @@ export async function planSweep(
     const setting = { ...fixed, ...values };
     const source = withOptions(databases.get(setting["db"] ?? REFERENCE)!, {
       ...toOptions(setting),
-      seed,
+      seed: findSeedOfPart(seed, part),
     });
     const refuse = (problem: string): void => {
       if (!refusals.has(problem)) refusals.set(problem, `${problem} (${formatSetting(values)})`);
@@ -215,6 +221,7 @@ export async function planSweep(
     settings,
     fixed: hideInOptions(fixed),
     seed,
+    part,
     runs,
     jobs,
     forMs,

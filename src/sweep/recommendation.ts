@@ -101,6 +101,15 @@ export function recommendSetting(
   };
 }
 
+/** What a part that is missing has found could refute any setting. `gaps` say what is wrong with the parts. */
+export const withholdRecommendation = (gaps: readonly string[]): Recommendation => ({
+  status: "unknown",
+  setting: null,
+  isGuaranteed: false,
+  title: "No recommendation",
+  sentences: gaps.map((gap) => `The parts are not one whole sweep: ${gap}.`),
+});
+
 const listGoal = ({ properties }: SettingSummary): readonly Property[] =>
   properties.filter(({ isExpected }) => isExpected);
 

@@ -2,7 +2,7 @@
 
 import { listTrialRecords, type SearchRecord } from "../search/records.js";
 import type { SweepScope } from "./plan.js";
-import { type Recommendation, recommendSetting } from "./recommendation.js";
+import { type Recommendation, recommendSetting, withholdRecommendation } from "./recommendation.js";
 import { judgeSweep, type SettingSummary } from "./rows.js";
 
 /** The content of `sweep.json`. */
@@ -13,6 +13,13 @@ export interface SweepReport extends Omit<SweepScope, "settings"> {
   readonly startedAt: string;
   /** Whether it was stopped before its end. */
   readonly interrupted: boolean;
+  /** Set if it was merged from parts. `command` then has a line for each of them, and one for the merge. */
+  readonly merged?: {
+    /** How many parts the rows rest on. */
+    readonly parts: number;
+    /** Why those are not the whole sweep. There is a recommendation only if this is empty. */
+    readonly gaps: readonly string[];
+  };
   /** The faults that have taken effect. */
   readonly faults: readonly string[];
   /** A row for each setting. The values of each option keep their order. */
@@ -21,18 +28,20 @@ export interface SweepReport extends Omit<SweepScope, "settings"> {
 }
 
 /** How far a sweep has got. */
-export interface SweepState extends Pick<SweepReport, "startedAt" | "interrupted"> {
+export interface SweepState extends Pick<SweepReport, "startedAt" | "interrupted" | "merged"> {
   readonly records: readonly SearchRecord[];
 }
 
 export function reportSweep(scope: SweepScope, state: SweepState): SweepReport {
   const { command, fixed, isSimulated, isClosedLoop, database } = scope;
-  const { records, startedAt, interrupted } = state;
+  const { records, startedAt, interrupted, merged } = state;
+  const gaps = merged?.gaps ?? [];
   const settings = judgeSweep(scope, records);
   return {
     format: 7,
     startedAt,
     interrupted,
+    merged,
     command,
     fixed,
     isSimulated,
@@ -40,6 +49,7 @@ export function reportSweep(scope: SweepScope, state: SweepState): SweepReport {
     database,
     faults: [...new Set(listTrialRecords(records).flatMap(({ effects }) => effects))].sort(),
     settings,
-    recommendation: recommendSetting(settings, interrupted),
+    recommendation:
+      gaps.length > 0 ? withholdRecommendation(gaps) : recommendSetting(settings, interrupted),
   };
 }

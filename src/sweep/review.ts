@@ -1,5 +1,6 @@
 /** Reads the records of one setting as evidence, for its next job and for its row. Pure. */
 
+import { groupBy, minBy } from "es-toolkit";
 import type { ServiceWithout } from "../core/trial.js";
 import type { Score } from "../diagnosis/scorecard.js";
 import type { SearchShare } from "../gate/evidence.js";
@@ -12,6 +13,14 @@ import {
   type SearchRecord,
 } from "../search/records.js";
 import { nameShare, type SettingScope, SHARES } from "./plan.js";
+
+/** In a merged sweep, a record also has the number of its part. */
+export type SweepRecord = SearchRecord & { readonly part?: number };
+
+/** Each part has chosen its jobs by its own records only. */
+const splitByPart = <One extends SweepRecord>(
+  records: readonly One[],
+): readonly (readonly One[])[] => Object.values(groupBy(records, ({ part = 0 }) => part));
 
 /** What the records say about one setting. */
 export interface Review {
@@ -81,7 +90,7 @@ export function reviewRecords(setting: SettingScope, all: readonly SearchRecord[
   const trials = listTrialRecords(own).filter((trial) =>
     shares.some(({ name }) => name === trial.share),
   );
-  const cutShort = listCutShort(clusters);
+  const cutShort = splitByPart(clusters).flatMap(listCutShort);
   const records = [...trials, ...clusters.filter(({ whole }) => whole === undefined)].filter(
     (record) => !cutShort.some(({ cluster }) => cluster === record.cluster),
   );
@@ -140,15 +149,21 @@ const isDue = (
 export const isOfSurvival = (setting: SettingScope, { share }: JobLabel): boolean =>
   [SHARES.oneDown, SHARES.moreDown].some((name) => share === nameShare(setting, name));
 
-/** The outages of the latest walk of this share that could be judged. Its cluster need not have ended. */
-const listTried = (
+/**
+ * The outages of the latest walk of this share that could be judged. Its cluster need not have ended.
+ * If parts disagree, the one counts whose service stopped first.
+ */
+function listTried(
   setting: SettingScope,
   records: readonly SearchRecord[],
   name: string,
-): readonly ServiceWithout[] =>
-  listTrialRecords(records).findLast(
+): readonly ServiceWithout[] {
+  const walks = listTrialRecords(records).filter(
     (trial) => trial.isWhole && trial.services && trial.share === nameShare(setting, name),
-  )?.services ?? [];
+  );
+  const latest = splitByPart(walks).map((own) => own.at(-1)!.services!);
+  return minBy(latest, (services) => services.filter(({ blocked }) => !blocked).length) ?? [];
+}
 
 /** Returns null until it is known how many nodes may be down. */
 export function findSurvival(

@@ -12,13 +12,9 @@ import type { KindFigures } from "../../checker/run/performance-details.js";
 import { wasMachineBusy } from "../../checker/run/performance-text.js";
 import { formatArguments } from "../config/axes.js";
 import { type RunObserver, SILENT_OBSERVER } from "../core/observer.js";
-import { writeFileAtomically, writeJson } from "../directory/create-run.js";
 import { CLUSTERS_DIR } from "../directory/files.js";
-import { updateIndex } from "../directory/update-index.js";
 import { requireResourcesOfAll } from "../harness/requirements.js";
-import { renderSvgFile } from "../report/chart/svg-chart.js";
 import type { FinishedRun } from "../run/result.js";
-import { WHOLE } from "../search/parts.js";
 import type { Job, SearchProgress } from "../search/policy.js";
 import {
   listClusterRecords,
@@ -30,12 +26,12 @@ import { openResultsFile } from "../search/results-file.js";
 import { runSearch } from "../search/search.js";
 import { summarizeRun } from "../search/summary.js";
 import { limitJobs, withRunner } from "../search/workers.js";
-import { listSweepCharts } from "./charts.js";
-import { SWEEP_FILES } from "./files.js";
-import { renderSweep } from "./page.js";
+import { SWEEP_RESULTS } from "./files.js";
+import { describeScope, listRecords, type SweepLine } from "./parts.js";
 import { nameShare, type PlannedSweep, SHARES } from "./plan.js";
 import { createSweepPolicy, describeProgress, runsAlone } from "./policy.js";
 import { reportSweep, type SweepReport } from "./report.js";
+import { type WrittenSweep, writeSweep } from "./write-sweep.js";
 
 export interface SweepControls {
   /** The directory that gets the folder of the sweep. */
@@ -52,12 +48,6 @@ export interface SweepControls {
   readonly onInterrupted?: (report: SweepReport) => void;
 }
 
-export interface WrittenSweep {
-  /** The folder with its page and its `sweep.json`. */
-  readonly dir: string;
-  readonly report: SweepReport;
-}
-
 /** @throws UsageError if this machine cannot run the tests, or no setting runs because of a mistake */
 export async function runPlannedSweep(
   plan: PlannedSweep,
@@ -70,10 +60,10 @@ export async function runPlannedSweep(
     observer.note,
   );
 
-  const { dir, header, earlier, append, finish } = openResultsFile<SearchRecord>(out, "sweep", {
+  const { dir, header, earlier, append, finish } = openResultsFile<SweepLine>(out, SWEEP_RESULTS, {
     file: plan.fixed["db"] ?? "sweep",
     seed,
-    part: WHOLE,
+    part: plan.part,
     options: [formatArguments(plan.fixed), `--for ${plan.forMs}ms --runs ${plan.runs}`],
     tests: settings.map((one) => ({
       ...one,
@@ -83,10 +73,11 @@ export async function runPlannedSweep(
     })),
   });
   if (earlier !== null) observer.note(`continuing the results in ${dir}`);
+  append({ kind: "scope", scope: describeScope(plan) });
   const clusters = join(dir, CLUSTERS_DIR);
   mkdirSync(clusters, { recursive: true });
 
-  const records: SearchRecord[] = [...(earlier?.lines ?? [])];
+  const records: SearchRecord[] = listRecords(earlier?.lines ?? []);
   const report = (): SweepReport =>
     reportSweep(plan, { records, startedAt: header.startedAt, interrupted: signal.aborted });
   const onAbort = (): void => controls.onInterrupted?.(report());
@@ -154,15 +145,7 @@ export async function runPlannedSweep(
   if (!signal.aborted) finish();
 
   observer.phase("done", dir);
-  const ended = report();
-  writeJson(join(dir, SWEEP_FILES.summary), ended);
-  writeFileAtomically(join(dir, SWEEP_FILES.page), await renderSweep(ended, dir));
-  const [chart] = listSweepCharts(ended);
-  if (chart !== undefined) {
-    writeFileAtomically(join(dir, SWEEP_FILES.chart), await renderSvgFile(chart));
-  }
-  updateIndex(out, observer);
-  return { dir, report: ended };
+  return writeSweep(report(), dir, controls);
 }
 
 /** What a sweep keeps of a run. It measures nothing itself: the figures are those of the verdict. */

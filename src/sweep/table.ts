@@ -29,14 +29,15 @@ export interface SweepColumn {
 export type TableContent = "figures" | "all";
 
 /** The sentence above the table. It names the values of `--set` that all rows share. */
-export function describeSweep({ settings, fixed, database, faults }: SweepReport): string {
+export function describeSweep({ settings, fixed, database, faults, merged }: SweepReport): string {
   // A sweep chooses the settings of the workload itself, and only the page lists them.
   const shared = Object.entries(fixed).filter(([field]) => /^set (?!workload\.)/.test(field));
   const own = shared.length > 0 ? `, with ${formatSetting(Object.fromEntries(shared))}` : "";
   const under = faults.length === 0 ? "without faults" : `under ${formatList(faults)}`;
+  const parts = merged ? `, in ${formatCount(merged.parts, "part")}` : "";
   const begun = settings.filter(({ properties }) => properties.length > 0).length;
   const some = begun < settings.length ? `${begun} of ` : "";
-  return `Compared ${some}${formatCount(settings.length, "setting")} of ${database}${own}, ${under}:`;
+  return `Compared ${some}${formatCount(settings.length, "setting")} of ${database}${own}${parts}, ${under}:`;
 }
 
 export const findProperty = ({ properties }: SettingSummary, name: string): Property | undefined =>
@@ -133,6 +134,7 @@ const UNEQUAL_LOAD = 1.25;
 /** Says what limits the figures, and why a cell is "?" although its setting has a verdict. */
 export function listNotes(report: SweepReport, content: TableContent = "all"): readonly string[] {
   const { settings, isClosedLoop } = report;
+  const machine = report.merged ? "the machine of a part" : "this machine";
   const byNote = new Map<string, string[]>();
   for (const one of settings) {
     const { name, properties, status, write, read, wasBusy, obstacle } = one;
@@ -152,7 +154,7 @@ export function listNotes(report: SweepReport, content: TableContent = "all"): r
       properties.some((one) => findNeeded(one) === "limit" && one.status === "invalid") &&
         "a limit also counts the time with faults, unlike the columns write and read",
       obstacle && `? survives: ${obstacle}`,
-      wasBusy && "the latencies may be too long, because this machine was at times too busy",
+      wasBusy && `the latencies may be too long, because ${machine} was at times too busy`,
     ];
     for (const note of notes) if (note) addTo(byNote, note, name);
   }
