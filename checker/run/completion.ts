@@ -13,6 +13,7 @@ import { columnsOf, OK } from "../history/operation-columns.js";
 import { isMismatchError } from "../history/outcome.js";
 import { finishSentence } from "../sentence.js";
 import type { CheckResult } from "../verdict.js";
+import { readCause } from "./exit-cause.js";
 import { blameMachine } from "./machine.js";
 import {
   type FailedService,
@@ -207,7 +208,7 @@ export function checkRecovery(history: History, record: RunRecord): CheckResult<
     what: finishSentence([because]),
     why: exit && [`More time may not help, because ${describeExit(exit)}.`],
     scene,
-    picture: exit && { kind: "log", node: exit.node, lines: exit.log },
+    picture: exit && { kind: "log", node: exit.node, lines: readCause(exit).lines },
   };
   const witness = [failed?.invoked ?? index];
   return { ...verdict, status: "invalid", because, witness, findings: [finding] };

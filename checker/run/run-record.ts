@@ -385,6 +385,21 @@ const restart = z.object({
 export type UnsentEntry = Parsed<typeof unsentEntry>;
 const unsentEntry = z.tuple([count, count, count]);
 
+/** What the log of a node says about its exit. */
+export type ExitCause = Parsed<typeof exitCause>;
+const exitCause = z.object({
+  /**
+   * - fatal: an error after which its runtime ends a process, such as a panic.
+   * - error: its last error, which it may have survived.
+   * - new: no error was recognised, so these are lines whose form it had not logged before.
+   */
+  kind: z.enum(["fatal", "error", "new"]),
+  /** The error, or the last new line. It is empty if nothing is new. */
+  why: z.string(),
+  /** The error and the top of its stack, or the last new lines. */
+  lines: texts,
+});
+
 /** A node that ended although kvtest did not stop it, or that did not start again. */
 export type NodeExit = Parsed<typeof nodeExit>;
 export const nodeExit = z.object({
@@ -399,6 +414,8 @@ export const nodeExit = z.object({
   status: textOr("unknown status"),
   /** The last lines of its log. */
   log: texts,
+  /** What all of its log says about the exit. Default: what `log` does. */
+  cause: maybe(exitCause),
   /**
    * Why this exit is correct behaviour, or not the fault of the database. Null if neither a fault
    * nor the definition allows the exit.

@@ -5,8 +5,8 @@ import { type Finding, showNodeEvent } from "../finding.js";
 import type { History } from "../history/operation.js";
 import { finishSentence } from "../sentence.js";
 import type { CheckResult } from "../verdict.js";
+import { identifyCause, quoteCause, readCause } from "./exit-cause.js";
 import { faultIntervals } from "./fault-times.js";
-import { excerptLog, reportsFailure } from "./logs.js";
 import { blameMachine } from "./machine.js";
 import type { RunRecord } from "./run-record.js";
 
@@ -58,14 +58,10 @@ export function checkSurvival(history: History, record: RunRecord): CheckResult<
   );
   const alsoFailed = others.length === 0 ? "" : ` Also failed: ${others.join(", ")}.`;
   const hint = first.state === "not-ready" ? "To allow more time, set --recovery-timeout. " : "";
-  const lastLines =
-    first.log.length === 0
-      ? "Its log is empty."
-      : `Its log ends with: ${excerptLog(first.log, 3).join(" | ")}`;
   return {
     ...verdict,
     status: "invalid",
-    because: `${describeExit(first)}.${alsoFailed} ${hint}${lastLines}`,
+    because: `${describeExit(first)}.${alsoFailed} ${hint}${summarizeLog(first)}`,
     witness: details.crashes.map(({ index }) => index),
     details,
     findings: details.crashes.map((exit) => showCrash(exit, crashes.length <= LISTED_MAX)),
@@ -73,29 +69,31 @@ export function checkSurvival(history: History, record: RunRecord): CheckResult<
 }
 
 function showCrash(exit: RecordedExit, isComplete: boolean): Finding {
-  const { node, state, log } = exit;
+  const { node, state } = exit;
   const hint = state === "not-ready" ? " To allow more time, set --recovery-timeout." : "";
   return {
-    ...showNodeEvent(exit, `${describeExit(exit).slice(node.length)}.`, log),
+    ...showNodeEvent(exit, `${describeExit(exit).slice(node.length)}.`, readCause(exit).lines),
     pattern: state === "running" ? "crash" : "no restart",
     variant: identifyCause(exit),
-    why: [`Its log ${log.length === 0 ? "has no new line" : `is logs/${node}.log`}.${hint}`],
+    why: [`${introduceLog(exit)}${hint}`],
     frequency: { isComplete },
   };
 }
 
-/**
- * The line that reports why a node exited, without the numbers that differ each time. It may be only
- * a heading, such as `=== ASSERTION FAILED ===`, so the next line with words belongs to it.
- */
-function identifyCause({ log, status }: RecordedExit): string {
-  const lines = log.filter((line) => /\p{L}{4}/u.test(line));
-  const cause =
-    lines.find(reportsFailure) ?? lines.findLast((line) => /error|exception/i.test(line));
-  if (cause === undefined) return status;
+/** Says where the log of a node is, and what the lines are that its finding shows. */
+function introduceLog(exit: RecordedExit): string {
+  const { kind, lines } = readCause(exit);
+  const file = `logs/${exit.node}.log`;
+  if (lines.length === 0) return `Its log, ${file}, has no new line.`;
+  return kind === "new"
+    ? `No error was recognised in ${file}, but this is new in it.`
+    : `Its log is ${file}.`;
+}
 
-  const next = lines[lines.indexOf(cause) + 1] ?? "";
-  return `${cause} ${next}`.trim().replace(/0x[\da-f]+|\d+/gi, "#");
+function summarizeLog(exit: RecordedExit): string {
+  const quoted = quoteCause(exit, 3).join(" | ");
+  if (quoted === "") return "Its log has no new line.";
+  return readCause(exit).kind === "new" ? `New in its log: ${quoted}` : `Its log says: ${quoted}`;
 }
 
 /** Such as `n2 exited by itself (exit code 2) at 1.3 s`. */

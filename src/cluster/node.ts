@@ -3,15 +3,13 @@
  * port.
  */
 
-import { closeSync, existsSync, fstatSync, openSync, readSync, statSync } from "node:fs";
+import { statSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { errorMessage } from "../../checker/base/text.js";
-import { excerptLog } from "../../checker/run/logs.js";
 import type { NodeExit } from "../../checker/run/run-record.js";
 import type { ProcessState, ProcessTarget } from "../../nemesis/host/process-group.js";
 import type { Address } from "../core/endpoint.js";
 import type { Log } from "../core/log.js";
-import { hideSecrets } from "../core/secrets.js";
 import { findMissingDependency } from "./container/container.js";
 import {
   ALLOW_MORE_TIME,
@@ -22,6 +20,7 @@ import {
 import { describeCommand, type NodeSpec } from "./launch.js";
 import type { ExitStatus, NodePlacement, NodeRunner } from "./local-host.js";
 import type { NodeHardware, ReadyLine } from "./node-hardware.js";
+import { dropUsage, type LogPart, readExitLog, readLogEnd } from "./node-log.js";
 import type { NodeProgram } from "./node-program.js";
 
 /** How often a starting node is asked whether it is ready, and how long each answer may take. */
@@ -56,55 +55,11 @@ export interface ClusterNodeOptions {
 
 /** Matches a line of a log that is likely to say why a node did not start. */
 const ERROR_LINE = /error|fatal|panic|denied|cannot|not found|no such file|usage/i;
-const ERROR_LENGTH_MAX = 200;
-const LINES_MAX = 50;
 
-/** How much of the end of a log is read. The stacks of all threads may follow the cause of a crash. */
-const LOG_BYTES = 256 * 1024;
-/** Lines of the log in the record of an exit. */
-const EXIT_LINES = 40;
 /** Like a supervisor, kvtest does not restart a crashing program in a tight loop. */
 const RESTART_DELAY_MS = 500;
 /** A node with `restart` gets this many attempts to become ready for the first time. */
 const FIRST_STARTS_MAX = 12;
-
-/** Reads the last lines after the byte `from`, or of the whole log if it has become shorter. */
-export function readLogEnd(
-  logFile: string,
-  from: number,
-  select = (lines: readonly string[]) => lines,
-): readonly string[] {
-  if (!existsSync(logFile)) return [];
-  const descriptor = openSync(logFile, "r");
-  try {
-    const { size } = fstatSync(descriptor);
-    const buffer = Buffer.alloc(Math.min(size < from ? size : size - from, LOG_BYTES));
-    readSync(descriptor, buffer, 0, buffer.length, size - buffer.length);
-    const lines = buffer
-      .toString()
-      .split("\n")
-      .map((line) => hideSecrets(line.trim()).slice(0, ERROR_LENGTH_MAX));
-    return select(lines.filter((line) => line !== "")).slice(-LINES_MAX);
-  } finally {
-    closeSync(descriptor);
-  }
-}
-
-/**
- * Removes a usage text from the lines of a log. A program that refuses its arguments prints its
- * usage before or after the error, which would push the error out of sight.
- */
-function dropUsage(lines: readonly string[]): readonly string[] {
-  const at = lines.findLastIndex((line) => /^usage(?::(?! *\d)| of \S+:$)/i.test(line));
-  const kept = lines.filter(
-    (line, i) => at === -1 || i < at || /^(?:\S+ )?(?:error|fatal|panic)\b.*:/i.test(line),
-  );
-  return kept.length === 0 ? lines : kept;
-}
-
-/** Selects the lines of a log for the record of an exit. */
-export const excerptExit = (lines: readonly string[]): readonly string[] =>
-  excerptLog(dropUsage(lines), EXIT_LINES);
 
 export const describeStatus = ({ code, signal }: ExitStatus): string => {
   if (signal !== null) return `signal ${signal}`;
@@ -155,6 +110,12 @@ export class ClusterNode {
   #alive = new AbortController();
   /** Where the output of the current process begins in the log. */
   #logFrom = 0;
+  /** Where the log ended before the latest probe of readiness. If that has succeeded, all before is harmless. */
+  #logAtProbe = 0;
+  /** Whether the current process has been ready. */
+  #wasReady = false;
+  /** The output of the earlier processes that were ready, and ran until kvtest ended them. */
+  readonly #healthyLog: LogPart[] = [];
   /** The addresses that the node listened on when it was killed for not being ready. */
   #lastListeners: readonly Address[] = [];
   /** Why the node may exit, and until when (`performance.now`). */
@@ -249,10 +210,12 @@ export class ClusterNode {
   }
 
   async #start(): Promise<ReadyLine> {
-    const { program, spec, hardware, runner, onReady, logFile, log } = this.#options;
+    const { program, spec, hardware, runner, onReady, log } = this.#options;
     const startMs = performance.now();
     this.#state = "starting";
-    this.#logFrom = statSync(logFile, { throwIfNoEntry: false })?.size ?? 0;
+    this.#logFrom = this.#measureLog();
+    this.#logAtProbe = this.#logFrom;
+    this.#wasReady = false;
 
     const command = hardware.wrapLaunch(program.launch(spec, this.#ready));
     const launch = program.files?.confine(this.name, command) ?? command;
@@ -273,6 +236,7 @@ export class ClusterNode {
         ? await this.#awaitHandshake(program.readyBy({ ...spec, isRestart: this.#isSetUp }), pid)
         : await this.#awaitReady(hasReadyLine ? runner.awaitReadyLine() : null, pid);
     this.#ready = ready;
+    this.#wasReady = true;
     const tookMs = Math.round(performance.now() - startMs);
     log?.(`${this.name} is ready`, { port: ready.port, tookMs });
 
@@ -298,7 +262,10 @@ export class ClusterNode {
     const ending = state === "stopping" ? "was stopped by kvtest" : "exited by itself";
     const level = state === "stopping" || this.definition.role === "task" ? "info" : "warn";
     this.#options.log?.(`${this.name} ${ending}`, { status: describeStatus(status) }, level);
-    if (state === "stopping") return status;
+    if (state === "stopping") {
+      if (this.#wasReady) this.#healthyLog.push({ from: this.#logFrom, to: this.#measureLog() });
+      return status;
+    }
 
     const log = readLogEnd(this.#options.logFile, this.#logFrom);
     this.#report(state, describeStatus(status), this.#findAllowance(status, log));
@@ -306,9 +273,18 @@ export class ClusterNode {
     return status;
   }
 
+  /** The size of the log, in bytes. */
+  #measureLog(): number {
+    return statSync(this.#options.logFile, { throwIfNoEntry: false })?.size ?? 0;
+  }
+
   #report(state: NodeExit["state"], status: string, allowed: string | null): void {
-    const log = readLogEnd(this.#options.logFile, this.#logFrom, excerptExit);
-    this.onUnexpectedExit?.({ node: this.name, state, status, log, allowed });
+    const start = state === "running" ? [{ from: this.#logFrom, to: this.#logAtProbe }] : [];
+    const logged = readExitLog(this.#options.logFile, this.#logFrom, [
+      ...this.#healthyLog,
+      ...start,
+    ]);
+    this.onUnexpectedExit?.({ node: this.name, state, status, ...logged, allowed });
   }
 
   /**
@@ -469,6 +445,7 @@ export class ClusterNode {
     const { program, spec, clientAddress, runner } = this.#options;
     const nodeAddress = { host: spec.host, port: spec.port };
     for (;;) {
+      if (!over.aborted) this.#logAtProbe = this.#measureLog();
       // After the node has ended another program may answer on its port, so check the processes
       // last.
       const answers = await program.isReady(

@@ -264,7 +264,8 @@ const definitionFields = {
   mayExit: clusterFields.mayExit,
   /**
    * Regular expressions, such as ["panic:"]. A line in the log of a node that matches one fails the
-   * run. Default: panics and failed assertions are reported, but do not change the verdict.
+   * run. Default: panics, failed assertions, dead threads, data races and reports of sanitizers are
+   * quoted, but do not change the verdict.
    */
   failOnLog: z.array(z.string().min(1).superRefine(checkPattern)).exactOptional(),
   /**

@@ -6,7 +6,6 @@ import { formatCount, formatTable, wrap } from "../../checker/base/text.js";
 import { drawOperations } from "../../checker/counterexample/picture.js";
 import { listOrderLines } from "../../checker/counterexample/steps.js";
 import { describeVerdict, isEvidence, type RunVerdict } from "../../checker/judge.js";
-import { excerptLog } from "../../checker/run/logs.js";
 import { joinSentences, sentenceText } from "../../checker/sentence.js";
 import { capitalize, escapeInvisible, formatTransactionSteps, truncate } from "./format.js";
 import type { StoryEvent, StoryStep } from "./story.js";
@@ -20,15 +19,8 @@ export const STORED_COLUMNS = 95;
 // These limits keep a finding short enough for a terminal. The HTML report shows all of it.
 const PICTURE_LINES_MAX = 6;
 const TEXT_LINES_MAX = 6;
-const LOG_LINES_MAX = 3;
 const PROOF_LINES_MAX = 10;
 const STEPS_MAX = 15;
-
-const STACK_FRAME = /^\s*at /;
-
-/** Keeps only the first frame of a stack trace, so that the end of a log still shows the error. */
-const shortenStacks = (lines: readonly string[]): readonly string[] =>
-  lines.filter((line, i) => !STACK_FRAME.test(line) || !STACK_FRAME.test(lines[i - 1] ?? ""));
 
 /** The counterexample in words. */
 export const describeExample = ({ what, why }: Violation): string =>
@@ -64,9 +56,8 @@ export function addFindings(
   if (violations.length === 0) return verdict;
 
   const texts = violations.map(({ violation, picture }) => {
-    const log =
-      picture.kind === "log" ? excerptLog(shortenStacks(picture.lines), LOG_LINES_MAX) : [];
-    const quoted = log.length === 0 ? "" : `It ends with: ${log.join(" | ")}.`;
+    const log = picture.kind === "log" ? picture.lines.slice(0, PICTURE_LINES_MAX) : [];
+    const quoted = log.length === 0 ? "" : `It says: ${log.join(" | ")}.`;
     return [
       `${capitalize(violation.title)}.`,
       describeExample(violation),
@@ -278,9 +269,9 @@ export function drawPicture(picture: Picture, columns: number): readonly string[
   if (picture.kind === "replicas") return [];
 
   if (picture.kind === "log") {
-    return excerptLog(shortenStacks(picture.lines), PICTURE_LINES_MAX).map((line) =>
-      truncate(`  ${escapeInvisible(line)}`, columns),
-    );
+    return picture.lines
+      .slice(0, PICTURE_LINES_MAX)
+      .map((line) => truncate(`  ${escapeInvisible(line)}`, columns));
   }
 
   if (picture.kind === "transactions") {

@@ -2,7 +2,7 @@
 
 import { closeSync, lstatSync, readdirSync, readSync } from "node:fs";
 import { join } from "node:path";
-import { reportsFailure } from "../../checker/run/logs.js";
+import { reportsFailure } from "../../checker/run/error-reports.js";
 import { hideSecrets } from "../core/secrets.js";
 import type { RunConfig } from "../core/test-spec.js";
 import type { NodeLog } from "../report/report-input.js";

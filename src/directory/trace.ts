@@ -14,8 +14,8 @@ import {
   type History,
   type Operation,
 } from "../../checker/history/operation.js";
+import { reportsFailure } from "../../checker/run/error-reports.js";
 import { listLeaderships } from "../../checker/run/leaders.js";
-import { reportsFailure } from "../../checker/run/logs.js";
 import { readRunRecord } from "../../checker/run/run-record.js";
 import { OWN_PREFIX } from "../core/client.js";
 import { findPrefix } from "../core/encoding.js";

@@ -16,8 +16,9 @@ import { openExternalHardware } from "../cluster/external-hardware.js";
 import { describeProcessSupport } from "../cluster/fault-support.js";
 import type { NodeSpec } from "../cluster/launch.js";
 import { type ExitStatus, openLocalHost } from "../cluster/local-host.js";
-import { describeStatus, excerptExit, readLogEnd } from "../cluster/node.js";
+import { describeStatus } from "../cluster/node.js";
 import type { NodeFiles } from "../cluster/node-files.js";
+import { readExitLog } from "../cluster/node-log.js";
 import type { NodeProgram } from "../cluster/node-program.js";
 import type { Log } from "../core/log.js";
 import type { TestCluster } from "../core/test-cluster.js";
@@ -267,7 +268,7 @@ export class MaelstromCluster implements TestCluster {
       node,
       state,
       status,
-      log: readLogEnd(this.#logFile(node), 0, excerptExit),
+      ...readExitLog(this.#logFile(node), 0),
       allowed: null,
     });
   }

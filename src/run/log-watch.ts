@@ -1,7 +1,7 @@
 /** Records the lines in which nodes report their own failure, such as a panic. */
 
 import { stripVTControlCharacters } from "node:util";
-import { reportsFailure } from "../../checker/run/logs.js";
+import { reportsFailure } from "../../checker/run/error-reports.js";
 import type { LoggedFailure } from "../../checker/run/run-record.js";
 import { hideSecrets } from "../core/secrets.js";
 import { listLogs, readLogFrom } from "../directory/node-logs.js";

@@ -1,8 +1,7 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { excerptLog } from "../../checker/run/logs.js";
-import { excerptExit, readLogEnd } from "../../src/cluster/node.js";
+import { readExitLog } from "../../src/cluster/node-log.js";
 import { freshDir } from "../cli/kvtest.js";
 
 const FLAGS = Array.from(
@@ -10,11 +9,13 @@ const FLAGS = Array.from(
   (_, i) => `  --flag${i}  what to do after an error: stop or go on`,
 );
 
-function quote(lines: readonly string[]): readonly string[] {
+function writeLog(lines: readonly string[]): string {
   const file = join(freshDir(), "n1.log");
   writeFileSync(file, lines.join("\n"));
-  return readLogEnd(file, 0, excerptExit);
+  return file;
 }
+
+const quote = (lines: readonly string[]): readonly string[] => readExitLog(writeLog(lines), 0).log;
 
 test.each([
   ["flag provided but not defined: -x", "Usage of ./store:"],
@@ -39,7 +40,37 @@ test.each([[["usage: store PORT"]], [["started", "usage: 93 % of the disk", "giv
 test("a crash quotes its failed assertion, however long the report after it is", () => {
   const cause = "Assertion failed: entry.applied == 0 (apply.c:41)";
   const registers = Array.from({ length: 2000 }, (_, i) => `register r${i}: 0x0000000000000000`);
-  const recorded = quote(["started", cause, ...registers, "end of the report"]);
-  expect(excerptLog(recorded, 3)).toEqual([cause, "…", "end of the report"]);
-  expect(excerptLog(recorded, 6)).toEqual([...recorded.slice(0, 4), "…", "end of the report"]);
+  const { log, cause: found } = readExitLog(
+    writeLog(["started", cause, ...registers, "the end"]),
+    0,
+  );
+  expect(found?.lines).toEqual([cause]);
+  expect([...log.slice(0, 2), log.at(-1)]).toEqual([cause, "…", "the end"]);
+});
+
+test("a panic is found before a megabyte of goroutines", () => {
+  const goroutines = Array.from(
+    { length: 20_000 },
+    (_, i) => `goroutine ${i} [select]:\nmain.serve(0xc000${i})\n\t/app/main.go:12 +0x1d\n`,
+  );
+  const { cause } = readExitLog(
+    writeLog(["fatal error: concurrent map writes", "", ...goroutines]),
+    0,
+  );
+  expect(cause?.lines).toEqual([
+    "fatal error: concurrent map writes",
+    "main.serve() at /app/main.go:12",
+  ]);
+});
+
+test("what a healthy process has logged is not new, but what a failed one has is new again", () => {
+  const healthy = "loading 3 entries\nsyncing\n";
+  const failed = "loading 9 entries\nthe index is broken\nsyncing\n";
+  const file = writeLog([healthy + failed + failed]);
+  const { cause } = readExitLog(file, (healthy + failed).length, [{ from: 0, to: healthy.length }]);
+  expect(cause).toEqual({
+    kind: "new",
+    why: "the index is broken",
+    lines: ["the index is broken"],
+  });
 });

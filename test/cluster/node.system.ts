@@ -183,3 +183,23 @@ test.each([
     expect([...allowed]).toEqual([may]);
   },
 );
+
+test("a failed restart shows only what the healthy start has not logged, each time", async () => {
+  const dir = freshDir();
+  const guardian = new Guardian(dir);
+  const ready = '{"ready":true,"name":"n1","port":1,"httpPort":2,"pid":3}';
+  const script = `echo loading >&2
+    if [ -e ${dir}/used ]; then echo cannot load the log >&2; echo loaded 0 entries >&2; exit 1; fi
+    touch ${dir}/used; echo loaded 7 entries >&2; echo '${ready}'; exec sleep 60`;
+  const launch = () => ({ command: "sh", args: ["-c", script] });
+  const node = createNode({ ...PROMPT, launch }, dir, guardian);
+  const shown: unknown[] = [];
+  node.onUnexpectedExit = ({ cause }) => void shown.push(cause?.lines);
+
+  await node.start();
+  await node.kill();
+  await node.start().catch(() => null);
+  await node.start().catch(() => null);
+  await guardian.close();
+  expect(shown).toEqual([["cannot load the log"], ["cannot load the log"]]);
+});

@@ -9,6 +9,6 @@ test("a long stack trace does not push its error out of the excerpt", () => {
 
   expect(drawPicture({ kind: "log", node: "n1", lines }, 80).map((line) => line.trim())).toEqual([
     "Error: no such term",
-    "at call0 (store.js:0)",
+    ...frames.slice(0, 5),
   ]);
 });

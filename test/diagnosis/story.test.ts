@@ -137,6 +137,23 @@ test("crashes are one defect if their logs report the same failure, whatever the
   );
 });
 
+test("the variant of a forbidden line is its form", () => {
+  const listVariants = (...texts: readonly string[]) => {
+    const logged = texts.map((text, i) =>
+      mark("logged", { node: `n${i + 1}`, text, isForbidden: true }),
+    );
+    const { history } = recordRun([[write("n1", "x", 1), ...logged]]);
+    const { verdicts } = judgeHistory(history, { expectedChecks: ["linearizable"] });
+    const { findings = [] } = verdicts.find(({ checker }) => checker === "logs")!;
+    return findings.map(({ variant }) => variant);
+  };
+  expect(listVariants("12:01 gap at 4", "12:07 gap at 19", "term 3 went back")).toEqual([
+    "gap at",
+    "gap at",
+    "term went back",
+  ]);
+});
+
 test("a log line is shown with its file, its number and its count, in place of its time", () => {
   const text = "2027/01/03 14:06:14.120 WARN: peer n2 marked dead";
   expect(formatLogLines([{ source: "n1.log:212", text, count: 58 }], 90)).toEqual([

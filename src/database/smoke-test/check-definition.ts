@@ -4,7 +4,7 @@
  */
 
 import { errorMessage } from "../../../checker/base/text.js";
-import { excerptLog } from "../../../checker/run/logs.js";
+import { quoteCause } from "../../../checker/run/exit-cause.js";
 import type { StartContext } from "../../core/database.js";
 import { followFailures } from "../../directory/node-logs.js";
 import type { ChosenDatabase } from "../configure.js";
@@ -44,7 +44,7 @@ export async function inspectCluster(
   const [exit] = survey.exits;
   const evidence = [...(mistake.evidence ?? [])];
   if (exit !== undefined) {
-    const output = excerptLog(exit.log, EXIT_LINES).map((line) => `  ${line}`);
+    const output = quoteCause(exit, EXIT_LINES).map((line) => `  ${line}`);
     evidence.push(`${exit.node} exited (${exit.status}):`, ...output);
   }
   const hint =

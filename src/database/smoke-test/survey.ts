@@ -4,7 +4,7 @@
  */
 
 import type { EdgeCaseName } from "../../../checker/edge-cases.js";
-import { reportsDefect } from "../../../checker/run/logs.js";
+import { reportsDefect } from "../../../checker/run/error-reports.js";
 import type { NodeExit, Remark, Service } from "../../../checker/run/run-record.js";
 import type { WaitObserver } from "../../core/log.js";
 import { toMilliseconds } from "../../option.js";

@@ -15,7 +15,7 @@ import {
   type EdgeCaseName,
   isUnusualInteger,
 } from "../../../checker/edge-cases.js";
-import { excerptLog } from "../../../checker/run/logs.js";
+import { quoteCause } from "../../../checker/run/exit-cause.js";
 import type { NodeExit } from "../../../checker/run/run-record.js";
 import { sleep, sleepUntil } from "../../../nemesis/timeout.js";
 import { formatText, previewValue } from "../../core/encoding.js";
@@ -215,9 +215,9 @@ async function findHarm(
   return `no write succeeded any more at ${failed.node} ("${describeFailure(failed)}")${cause}`;
 }
 
-function describeCrash({ node, status, log }: NodeExit): string {
-  const ending = log.length === 0 ? "" : `; its log ends with: ${excerptLog(log, 3).join(" | ")}`;
-  return `${node} exited (${status})${ending}`;
+function describeCrash(exit: NodeExit): string {
+  const quoted = quoteCause(exit, 3).join(" | ");
+  return `${exit.node} exited (${exit.status})${quoted === "" ? "" : `; its log says: ${quoted}`}`;
 }
 
 const isUnanswered = ({ error }: SentRequest): boolean => error instanceof NoReply;

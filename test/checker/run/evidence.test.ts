@@ -201,7 +201,7 @@ test("a node that exits by itself or does not start again fails the run", () => 
   expect(
     expectStatus("invalid", judge({ during: [...COMPLETE.during, ...exit()] })),
   ).toMatchInlineSnapshot(
-    `"n2 exited by itself (exit code 2) at 0.8 s. Its log ends with: panic: oops"`,
+    `"n2 exited by itself (exit code 2) at 0.8 s. Its log says: panic: oops"`,
   );
   expect(
     expectStatus(
@@ -209,12 +209,12 @@ test("a node that exits by itself or does not start again fails the run", () => 
       judge({ during: [...COMPLETE.during, ...exit({ state: "starting" })] }),
     ),
   ).toMatchInlineSnapshot(
-    `"n2 did not start again (exit code 2) at 0.8 s. Its log ends with: panic: oops"`,
+    `"n2 did not start again (exit code 2) at 0.8 s. Its log says: panic: oops"`,
   );
   expect(
     expectStatus("invalid", judge({ reads: [...exit({ state: "not-ready" }), ...COMPLETE.reads] })),
   ).toMatchInlineSnapshot(
-    `"n2 did not start again (exit code 2) at 1.6 s. To allow more time, set --recovery-timeout. Its log ends with: panic: oops"`,
+    `"n2 did not start again (exit code 2) at 1.6 s. To allow more time, set --recovery-timeout. Its log says: panic: oops"`,
   );
 });
 
@@ -305,7 +305,7 @@ test("damage excuses neither an earlier crash nor what a checker of the user fin
   expect(
     expectStatus("invalid", judge({ during: [...exit(), ...inject("damage")] }, UNPROMISED)),
   ).toMatchInlineSnapshot(
-    `"n2 exited by itself (exit code 2) at 0.6 s. Its log ends with: panic: oops"`,
+    `"n2 exited by itself (exit code 2) at 0.6 s. Its log says: panic: oops"`,
   );
   const checkers = [{ name: "mine", check: () => ({ status: "invalid", because: "no" }) as const }];
   expect(judge({ during: inject("damage") }, { ...UNPROMISED, checkers })).toBe(
@@ -481,7 +481,7 @@ test("only a start that overlaps another fault is excused, and none after the la
   expect(
     expectStatus("invalid", during(fault("f2", "begin"), exit(), fault("f2", "end"))),
   ).toMatchInlineSnapshot(
-    `"n2 exited by itself (exit code 2) at 0.9 s. Its log ends with: panic: oops"`,
+    `"n2 exited by itself (exit code 2) at 0.9 s. Its log says: panic: oops"`,
   );
   for (const line of ["address is already in use", "listen EADDRINUSE"]) {
     expect(during(exit({ state: "starting", log: ["starting", line] }))).toMatch(/^valid/);

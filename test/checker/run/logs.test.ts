@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { reportsFailure } from "../../../checker/run/logs.js";
+import { reportsFailure } from "../../../checker/run/error-reports.js";
 
 test.each([
   ["journal read: 12 good, 0 corrupted", false],
