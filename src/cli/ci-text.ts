@@ -11,6 +11,7 @@ import {
   listSituationLines,
   listUnreached,
 } from "../../checker/run/situations.js";
+import { hasReruns } from "../diagnosis/defects.js";
 import { escapeInvisible } from "../diagnosis/format.js";
 import type { Outline } from "../diagnosis/outline.js";
 import { RUN_FILES } from "../directory/files.js";
@@ -46,9 +47,7 @@ export function formatTestResult(result: TestResult, style: Style, isVerbose = f
 
   const isViolation = outcome === "fail" && verdict === "invalid";
   const isLogShown = !isVerbose && attempt.violations.some(quotesLog);
-  const isUnmeasured = defects.some(
-    ({ baseline, command }) => !baseline && command.includes(" --like "),
-  );
+  const isUnmeasured = defects.some(({ baseline, command }) => !baseline && hasReruns(command));
   const logs = field("logs", ...(isLogShown ? [] : listLogged(attempts)));
   const nextStep = field(
     "what now",

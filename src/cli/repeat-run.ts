@@ -75,7 +75,7 @@ export async function repeatRun(resolved: ResolvedTest, flags: RepeatFlags): Pro
   const { seed, expectedChecks: expect } = resolved.test;
   const name = `reruns of ${flags.signature ?? dir}`;
   const test = { name, index: 0, expect, expected: "valid", unknown: "fail" } as const;
-  // Only a part has a result that `kvtest ci --merge` can join. The reruns are saved with their run.
+  // This is the result that `kvtest ci --merge` joins. The reruns themselves are saved with their run.
   const results = openResultsFile<SuiteLine>(flags.out, "reruns", {
     file: dir,
     seed,

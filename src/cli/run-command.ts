@@ -13,7 +13,7 @@ import { quoteArgument } from "../core/quote-argument.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import { HIDDEN } from "../core/secrets.js";
 import { chooseCommand, type TestSpec } from "../core/test-spec.js";
-import { listDefects } from "../diagnosis/defects.js";
+import { hasReruns, listDefects } from "../diagnosis/defects.js";
 import { describeSubject } from "../diagnosis/describe.js";
 import { SIGNATURE_FORM } from "../diagnosis/signature.js";
 import { RUN_FILES } from "../directory/archive.js";
@@ -255,7 +255,7 @@ function formatResult(result: FinishedRun, { verbose: isVerbose, failFast }: Fla
       ? ["The run was interrupted, but it had already found a violation.", ""]
       : [];
   if (isInvalid && !isVerbose && result.violations.length > 0) {
-    const advice = failFast && command.includes(" --like ") ? [NOT_MEASURED] : [];
+    const advice = failFast && hasReruns(command) ? [NOT_MEASURED] : [];
     const failure = formatFailedRun(result, style, formatField("what now", advice, style));
     return [...interruption, failure, ""].join("\n");
   }

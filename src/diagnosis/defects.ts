@@ -8,6 +8,7 @@ import { formatCount, formatNumber } from "../../checker/base/text.js";
 import { chooseCommand, type RunConfig } from "../core/test-spec.js";
 import { joinShortText, type ShortText, STORED_COLUMNS, shortenFinding } from "./diagnosis-text.js";
 import { capitalize, escapeInvisible } from "./format.js";
+import { MISSED_LIMIT } from "./signature.js";
 import type { Diagnosis, IllustratedViolation, Violation } from "./violations.js";
 
 /** The failures of a store that have one signature. One bug may show as several defects. */
@@ -108,7 +109,10 @@ export function listDefects(run: DiagnosedRun, columns = STORED_COLUMNS): readon
       trials: table?.rows.length ?? 0,
       story: joinShortText(shortenFinding(found, columns)),
       dir,
-      command: formatDefectCommand(chooseCommand(config, "invalid"), signature, place),
+      command:
+        signature === MISSED_LIMIT && place > 0
+          ? config.command
+          : formatDefectCommand(chooseCommand(config, "invalid"), signature, place),
       baseline: null,
     };
   });
@@ -119,7 +123,10 @@ export function listDefects(run: DiagnosedRun, columns = STORED_COLUMNS): readon
  * `--like RUN/NAME` any other. A command without `--like` repeats the whole run, with all its defects.
  */
 export const formatDefectCommand = (ofRun: string, signature: string, place: number): string =>
-  place > 0 && ofRun.includes(" --like ") ? `${ofRun}/${signature}` : ofRun;
+  place > 0 && signature !== MISSED_LIMIT && hasReruns(ofRun) ? `${ofRun}/${signature}` : ofRun;
+
+/** Whether the command of a defect makes reruns. Some runs, such as simulations, are repeated as a whole. */
+export const hasReruns = (command: string): boolean => command.includes(" --like ");
 
 /** A defect's letter in a list: A, B, and so on. Beyond Z it is a number. */
 export const labelDefect = (place: number): string =>

@@ -3,6 +3,7 @@
 import { readRecordedTest, restoreRecorded } from "../config/recorded.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import { requireValue } from "../core/usage-error.js";
+import { hasReruns } from "../diagnosis/defects.js";
 import { MISSED_LIMIT } from "../diagnosis/signature.js";
 import { describeRunError } from "../harness/worker.js";
 import { findBaseline } from "../rerun/baseline.js";
@@ -60,7 +61,7 @@ export class FoundDefects {
   #open(run: RunSummary, signature: string): RerunFile | null {
     const { resolved, warning } = this.#options;
     const { dir } = run;
-    if (dir === null) return null;
+    if (dir === null || !hasReruns(run.command)) return null;
 
     try {
       const recorded = requireValue(readRecordedTest(dir), "cannot read the run:");

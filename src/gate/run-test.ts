@@ -66,7 +66,7 @@ interface TestContext extends TestControls {
 }
 
 const isSearch = ({ test, drawn }: SelectedTest): boolean =>
-  test.resolved.test.nemesis.search ?? drawn !== undefined;
+  test.resolved.test.nemesis.search === true || drawn !== undefined;
 
 /** Returns null if the test was interrupted before it had proven a violation. */
 export async function runTest(
@@ -193,7 +193,7 @@ async function search(
   const settled = [...(earlier?.open.filter((record) => record.seed === seed) ?? []), ...proofs];
 
   // Reruns need a cluster of their own, and a time of which they can have a share.
-  const hasReruns = !plan.failFast && !plan.isAttached && plan.forMs < Infinity;
+  const makesReruns = !plan.failFast && !plan.isAttached && plan.forMs < Infinity;
   const defects = new FoundDefects({
     resolved,
     out: context.out,
@@ -201,7 +201,7 @@ async function search(
     forMs: plan.forMs,
     warning: completeObserver(context.observer).warning,
   });
-  if (hasReruns) defects.update(keepSettled(settled), []);
+  if (makesReruns) defects.update(keepSettled(settled), []);
 
   const { records, mistake } = await runSearch({
     policy: addReruns(policy, () => defects.listPlans()),
@@ -214,11 +214,11 @@ async function search(
     runCluster: (subject, controls) => run(subject, controls),
     onRecord(record, state) {
       onRecord(record);
-      if (hasReruns) defects.update(state.records, state.others);
+      if (makesReruns) defects.update(state.records, state.others);
     },
     onTick: (state) => context.onProgress?.(describeProgress(plan, leaveOutReruns(state))),
   });
-  if (hasReruns) defects.update(records, []);
+  if (makesReruns) defects.update(records, []);
 
   const verdict = policy.judge(records.filter((record) => !isOfReruns(record)));
   const isToBlame =

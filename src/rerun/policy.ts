@@ -191,7 +191,8 @@ export function listReruns(
 export const NO_TAKEOVER =
   'A trial ended early, or no node took over in time. If none should, add "failover: never" to the definition.';
 
-const STILL_WAITING = "The store had stopped serving, and the time was over before its limit.";
+const STILL_WAITING =
+  "The store had stopped serving, and the time was over before that proved a hang. A longer --for gives it the time.";
 
 /**
  * @param all the trials of its cluster
