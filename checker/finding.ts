@@ -113,7 +113,7 @@ export const showNodeEvent = (
   { node, index, time }: { readonly node: string; readonly index: number; readonly time: number },
   rest: string,
   lines: readonly string[],
-) =>
+): Required<Pick<Finding, "what" | "scene" | "time" | "picture">> =>
   ({
     what: [nodePhrase(node), rest],
     scene: { from: index, to: index, at: index },

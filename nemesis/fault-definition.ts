@@ -112,7 +112,7 @@ export interface DrawContext extends Draws {
  * of them does, as in "no way to kill a node".
  */
 export const needNodeMethods =
-  (methods: { readonly [method in keyof Target]?: string }) =>
+  (methods: { readonly [method in keyof Target]?: string }): ((system: System) => string | null) =>
   ({ targets }: System): string | null => {
     // The type of `methods` allows no other keys.
     const names = Object.keys(methods) as (keyof Target)[];

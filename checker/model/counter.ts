@@ -41,7 +41,11 @@ const returnsNumber = (op: Operation): boolean =>
  * The least and the most that a read may return. The read must include every update that completed
  * before it began, and may include any other that began before it ended.
  */
-export function findBounds(read: Operation, operations: readonly Operation[], initial: number) {
+export function findBounds(
+  read: Operation,
+  operations: readonly Operation[],
+  initial: number,
+): { least: number; most: number } {
   let least: ExactNumber = initial;
   let most: ExactNumber = initial;
   for (const op of operations) {

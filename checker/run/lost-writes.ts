@@ -27,8 +27,10 @@ export function findLossVerdict(
   return ofWorkload ?? measured.find(({ checker }) => checker === "converges") ?? null;
 }
 
-export const countLostWrites = (verdicts: readonly CheckResult[], hasFinalReads: boolean) =>
-  findLossVerdict(verdicts, hasFinalReads)?.lostWrites ?? null;
+export const countLostWrites = (
+  verdicts: readonly CheckResult[],
+  hasFinalReads: boolean,
+): LostWrites | null => findLossVerdict(verdicts, hasFinalReads)?.lostWrites ?? null;
 
 /**
  * `invalid` if an acknowledged write is gone although it was not overwritten.

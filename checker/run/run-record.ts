@@ -155,7 +155,9 @@ export const mayFailOver = (given: Failover | undefined): boolean =>
   given === undefined || given.state === "known";
 
 /** The failover with its time, if the database is known to have one. */
-export const ifKnown = (given: Failover | undefined) =>
+export const ifKnown = (
+  given: Failover | undefined,
+): Extract<Failover, { state: "known" }> | undefined =>
   given?.state === "known" ? given : undefined;
 
 export type OutageStart = Parsed<typeof outageStart>;
@@ -685,7 +687,8 @@ export function readUnsent(history: History): readonly UnsentEntry[] | null {
 
 export const fieldsOf = (value: Json | undefined): JsonObject => (isObject(value) ? value : {});
 
-export const textOf = (value?: Json) => (typeof value === "string" ? value : undefined);
+export const textOf = (value?: Json): string | undefined =>
+  typeof value === "string" ? value : undefined;
 
 /**
  * Marks the operations that belong to the load with 1, and all others with 0. The load is what was

@@ -469,7 +469,7 @@ export const listSituationLines = (reached: Reached | null): readonly string[] =
   ]);
 
 /** Says so if something ruled out takeovers. They matter most, and the page has the other situations. */
-export function listUnreached(reached: Reached | null) {
+export function listUnreached(reached: Reached | null): { what: string[]; why: string }[] {
   const { count, obstacle } = reached?.situations.find(({ id }) => id === "failover") ?? {};
   return count === 0 && obstacle ? [{ what: ["takeovers"], why: obstacle }] : [];
 }

@@ -95,7 +95,11 @@ export const findPhantomValues = (
 };
 
 /** The first write of this value to this key that failed. */
-export const findFailedWrite = (key: string | null, value: Json, { operations }: History) =>
+export const findFailedWrite = (
+  key: string | null,
+  value: Json,
+  { operations }: History,
+): Operation | undefined =>
   operations.find(
     (op) =>
       op.type === "fail" && op.f !== "read" && op.key === key && sameJson(valueWritten(op), value),

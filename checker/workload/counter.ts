@@ -134,7 +134,9 @@ const check = (history: History, checker: Name): CheckResult<CounterDetails> => 
 };
 
 /** Finds the addition from which on sums could be rounded, so that different counts look equal. */
-export function findExcessiveAddition(adds: readonly Operation[]) {
+export function findExcessiveAddition(
+  adds: readonly Operation[],
+): { op: Operation; why: string } | null {
   let sum = 0;
   for (const op of adds) {
     if (op.type !== "fail") sum += Math.abs(Number(op.value));

@@ -132,7 +132,9 @@ export const formatSample = (
 };
 
 /** Number of operations by outcome. */
-export const countOutcomes = (operations: readonly Operation[]) => {
+export const countOutcomes = (
+  operations: readonly Operation[],
+): { ok: number; info: number; fail: number } => {
   const counts = { ok: 0, info: 0, fail: 0 };
   for (const { type } of operations) counts[type]++;
   return counts;

@@ -120,7 +120,10 @@ function enterSandbox({ hostName, hosts = "" }: Sandbox): readonly string[] {
 }
 
 /** The command that runs the program inside of everything that it needs, and its environment. */
-export function wrapProgram(options: Omit<ProgramOptions, "stdout" | "stderr">) {
+export function wrapProgram(options: Omit<ProgramOptions, "stdout" | "stderr">): {
+  words: readonly string[];
+  env: NodeJS.ProcessEnv;
+} {
   const { words, prefix = [], asUser = [], sandbox, boundary } = options;
   const inherited =
     boundary?.layers === undefined ? { ...process.env, ...(boundary && { TMPDIR: "/tmp" }) } : {};

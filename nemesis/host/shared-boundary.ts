@@ -70,7 +70,7 @@ interface Command {
 export function wrapCommand(
   { command, args = [], env, cwd = "." }: Command,
   boundary?: SharedBoundary,
-) {
+): { file: string; words: string[]; options: { cwd: string; env: NodeJS.ProcessEnv } } {
   const wrapped = wrapProgram({
     words: [command, ...args],
     prefix: boundary?.enter(cwd),

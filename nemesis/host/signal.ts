@@ -8,7 +8,10 @@ import type { UndoJournal } from "./undo-journal.js";
  * Records processes before they are stopped, so that `heal` continues them after a crash. Call
  * `end` of the result when none of them is stopped any more.
  */
-export function recordStops(journal: UndoJournal) {
+export function recordStops(journal: UndoJournal): {
+  add<T extends ProcessId>(list: readonly T[]): readonly T[];
+  end(): void;
+} {
   const recorded = new Set<string>();
   const entries: number[] = [];
   const identify = ({ pid, startTicks }: ProcessId): string => `${pid} ${startTicks}`;

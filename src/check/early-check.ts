@@ -23,7 +23,12 @@ export interface EarlyCheckOptions {
  * the checks. `isSettled` is passed on to `findEarlyViolation`. The function returns whether any
  * check so far has found a violation.
  */
-export function createEarlyCheck({ file, history, judging, onViolation }: EarlyCheckOptions) {
+export function createEarlyCheck({
+  file,
+  history,
+  judging,
+  onViolation,
+}: EarlyCheckOptions): (growth: number, isSettled: boolean) => boolean {
   let checkedEvents = 0;
   let isFound = false;
   return (growth: number, isSettled: boolean): boolean => {

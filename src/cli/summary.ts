@@ -145,7 +145,11 @@ export const formatAnswers = (scorecard: Scorecard): string =>
   scorecard.map(({ name, answer }) => `${escapeInvisible(name)} ${answer}`).join(" · ");
 
 /** What was not tested gets two lines, or with `isVerbose` as many as it needs. */
-export function formatUntested(untested: readonly Untested[], style: Style, isVerbose = false) {
+export function formatUntested(
+  untested: readonly Untested[],
+  style: Style,
+  isVerbose = false,
+): readonly string[] {
   const texts = isVerbose
     ? untested.map(({ what, why }) => `${formatList(what)} (${why})`)
     : abbreviateUntested(untested, limitColumns(style) - LABEL_COLUMNS);

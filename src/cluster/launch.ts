@@ -438,7 +438,11 @@ export function explainDaemonClient({
 /**
  * Describes a command for kvtest's log. Any variable may hold a secret, so only names are given.
  */
-export function describeCommand({ command, args = [], cwd, env = {} }: LaunchCommand) {
+export function describeCommand({ command, args = [], cwd, env = {} }: LaunchCommand): {
+  command: string;
+  cwd: string | undefined;
+  variables: string[];
+} {
   // Secrets are hidden first, because a secret would no longer be recognised after it has been
   // quoted.
   const words = [command, ...args].map((word) => quoteArgument(hideSecrets(word)));

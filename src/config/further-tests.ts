@@ -48,7 +48,10 @@ const UNKNOWN_SNAPSHOTS: Remark = {
  * Lists the subjects of a search, beginning with the test itself. A further test that does not fit
  * the options of that one is listed as not tested.
  */
-export function listSubjects(first: ResolvedTest) {
+export function listSubjects(first: ResolvedTest): {
+  readonly subjects: readonly Subject[];
+  readonly untested: readonly Remark[];
+} {
   const { loaded, test } = first;
   const select = (trials: readonly string[]): Subject => {
     const resolved = { ...first, test: { ...test, nemesis: { ...test.nemesis, trials } } };
@@ -75,7 +78,11 @@ export function listSubjects(first: ResolvedTest) {
 }
 
 /** A test with only these of its trials or shares. Returns null if it has none of them. */
-export function narrowTest({ loaded }: ResolvedTest, trials: readonly string[], seed: number) {
+export function narrowTest(
+  { loaded }: ResolvedTest,
+  trials: readonly string[],
+  seed: number,
+): ResolvedTest | null {
   const narrowed = resolveTest(withOptions(loaded, { trials }), seed);
   return trials.length > 0 && narrowed.ok ? narrowed.value : null;
 }

@@ -32,7 +32,10 @@ const NAMES = [REFERENCE, ...DATABASES.keys(), `${MAELSTROM_PREFIX}PROGRAM`].joi
 
 export const isBuiltIn = (name: string): boolean => name === REFERENCE || DATABASES.has(name);
 
-export const refuse = (...problems: readonly string[]) => ({ ok: false, problems }) as const;
+export const refuse = (
+  ...problems: readonly string[]
+): { readonly ok: false; readonly problems: readonly string[] } =>
+  ({ ok: false, problems }) as const;
 
 const hasFunctions = (value: unknown): boolean =>
   typeof value === "function" ||

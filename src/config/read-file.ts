@@ -44,7 +44,11 @@ export interface ReadSuccess {
 
 /** Gives "file:line" for the fields of the value at this path. */
 export const locateIn =
-  (file: string, { lineOf }: ReadSuccess, path: readonly (string | number)[]) =>
+  (
+    file: string,
+    { lineOf }: ReadSuccess,
+    path: readonly (string | number)[],
+  ): ((field: readonly string[]) => string) =>
   (field: readonly string[]): string =>
     [file, lineOf([...path, ...field]) ?? []].flat().join(":");
 

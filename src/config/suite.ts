@@ -355,7 +355,9 @@ function formatPath(path: Path): string {
 }
 
 /** The test of a suite that lists none, given the options of the suite. */
-export const implyTest = (options: Given) =>
+export const implyTest = (
+  options: Given,
+): { readonly name: string; readonly run?: { readonly trials: string } } =>
   PLAN_OPTIONS.some((name) => options[name] !== undefined)
     ? { name: "the test" }
     : { name: "the search", run: { trials: "all" } };

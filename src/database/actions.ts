@@ -67,7 +67,9 @@ type WithActions = ClusterDefinition & {
 type Command = Output<typeof command>;
 
 /** The actions of a definition, all in their long form. */
-export const listActions = ({ actions = {} }: WithActions) =>
+export const listActions = ({
+  actions = {},
+}: WithActions): { name: string; do: Command; undo?: Command; wipe?: boolean }[] =>
   Object.entries(actions).map(
     ([name, written]): { name: string; do: Command; undo?: Command; wipe?: boolean } =>
       typeof written === "object" && "do" in written ? { name, ...written } : { name, do: written },

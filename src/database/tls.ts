@@ -80,7 +80,15 @@ function findContext(settings: TlsSettings): tls.SecureContext {
 }
 
 /** The options of `tls.connect` for a node at this host. */
-export function createTlsOptions(settings: TlsSettings, host: string) {
+export function createTlsOptions(
+  settings: TlsSettings,
+  host: string,
+): {
+  secureContext: tls.SecureContext;
+  servername: string;
+  rejectUnauthorized: boolean;
+  checkServerIdentity: (hostname: string, cert: tls.PeerCertificate) => Error | undefined;
+} {
   return {
     secureContext: findContext(settings),
     servername: settings.serverName ?? (isIP(host) === 0 ? host : "localhost"),

@@ -14,7 +14,7 @@ import { restoreTest } from "../config/resolve-test.js";
 import { loadOrigin } from "../config/suite.js";
 import type { PreparedPrograms } from "../core/database.js";
 import { completeObserver, type RunObserver } from "../core/observer.js";
-import type { ResolvedTest } from "../core/resolved-test.js";
+import type { ResolvedTest, TestSource } from "../core/resolved-test.js";
 import { hideInSavedMessage, hideSecrets } from "../core/secrets.js";
 import type { PickTrial, TrialReport } from "../core/trial.js";
 import { isUsageError, requireValue, UsageError } from "../core/usage-error.js";
@@ -24,8 +24,14 @@ import type { RunControls } from "./run-controls.js";
 /** The options of a run that stay with the caller, because another process cannot receive them. */
 type Controls = Pick<RunControls, "signal" | "observer" | "pickTrial">;
 
+/** A test without its code, which another process loads again from its origin. */
+interface PackedTest extends Pick<ResolvedTest, "test" | "written"> {
+  readonly origin: NonNullable<TestSource["origin"]>;
+  readonly options: TestSource["options"];
+}
+
 export interface WorkerJob {
-  readonly test: ReturnType<typeof packTest>;
+  readonly test: PackedTest;
   readonly options: Omit<RunControls, keyof Controls>;
   /** Whether the worker has other jobs at the same time, and stays until it is closed. Default: no. */
   readonly sharesWorker?: boolean;
@@ -158,7 +164,7 @@ function readOutcome(outcome: JobOutcome): FinishedRun {
 export const HAS_FUNCTIONS = "the test has functions, which another process cannot receive";
 
 /** Leaves out the code of a test, which another process loads again from its origin. */
-export function packTest({ test, written, loaded: { origin, options } }: ResolvedTest) {
+export function packTest({ test, written, loaded: { origin, options } }: ResolvedTest): PackedTest {
   if (origin === null) throw new Error(HAS_FUNCTIONS);
   return { test, written, origin, options };
 }

@@ -3,7 +3,7 @@
 import { invalidValue } from "../../checker/base/text.js";
 import { FAULT_SETTINGS } from "../config/faults.js";
 import { TEST_OPTIONS, WORKLOAD_PREFIX } from "../config/options.js";
-import { completeObserver, type ProgressObserver } from "../core/observer.js";
+import { completeObserver, type ProgressObserver, type RunObserver } from "../core/observer.js";
 import { UsageError } from "../core/usage-error.js";
 import { findOption, findPresetCall, type Option, type Options, readMeta } from "../option.js";
 import { REFERENCE } from "../reference/reference.js";
@@ -94,7 +94,10 @@ export function requireObject(test: unknown): void {
 }
 
 /** Returns an observer that also keeps warnings and notes, because a library prints nothing. */
-export function collectWarnings(given: Observer | undefined) {
+export function collectWarnings(given: Observer | undefined): {
+  readonly observer: RunObserver;
+  readonly warnings: ReadonlySet<string>;
+} {
   const warnings = new Set<string>();
   const warning = (text: string): void => {
     warnings.add(text);

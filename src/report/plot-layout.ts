@@ -19,7 +19,7 @@ export function clipToSpan<View extends Seconds>(
   view: View,
   width: number,
   span: TimeRange | null,
-) {
+): { view: View & { from: number; to: number }; width: number } | null {
   if (span === null) return null;
   const from = Math.max(view.from, span.fromMs / 1000);
   const to = Math.min(view.to, span.toMs / 1000);
@@ -39,7 +39,11 @@ const NAME_MIN = 30;
  * Places each name at the beginning of its period, with the room until the next period begins, in
  * pixels. The periods are in the order of their beginnings.
  */
-export function listNames(periods: readonly NamedPeriod[], view: Seconds, width: number) {
+export function listNames(
+  periods: readonly NamedPeriod[],
+  view: Seconds,
+  width: number,
+): { name: string; left: number; room: number }[] {
   const locate = (seconds: number): number =>
     Math.max(0, Math.min(width, (width * (seconds - view.from)) / (view.to - view.from)));
 
@@ -51,7 +55,11 @@ export function listNames(periods: readonly NamedPeriod[], view: Seconds, width:
 }
 
 /** Lists the bands that shade the faults. Even the shortest fault gets a band of two pixels. */
-export const listFaultBands = (faults: readonly NamedPeriod[], view: Seconds, width: number) =>
+export const listFaultBands = (
+  faults: readonly NamedPeriod[],
+  view: Seconds,
+  width: number,
+): { name: string; from: number; to: number }[] =>
   faults
     .filter(({ to }) => to >= view.from)
     .map(({ name, from, to }) => ({
@@ -76,7 +84,7 @@ interface MeasuredWindow {
 export function joinWindows<Window extends MeasuredWindow>(
   windows: readonly Window[],
   slope: number,
-) {
+): (Window & { from: number; to: number; toMs: number; isGap: boolean })[] {
   const levels = windows.map((window, i) => ({
     ...window,
     from: window.from + (i === 0 ? 0 : slope),

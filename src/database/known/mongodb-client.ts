@@ -50,7 +50,10 @@ interface Entry {
 }
 
 /** The range of the keys that begin with the prefix. It relies on kvtest's keys being ASCII. */
-export const rangeOf = (prefix: string) => ({ $gte: prefix, $lt: `${prefix}\x7f` });
+export const rangeOf = (prefix: string): { $gte: string; $lt: string } => ({
+  $gte: prefix,
+  $lt: `${prefix}\x7f`,
+});
 
 /**
  * A direct connection to one member. A driver that knows the whole replica set would leave a

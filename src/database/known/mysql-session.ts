@@ -21,7 +21,10 @@ export const formatServerOptions = (options: {
     .join(" ");
 
 /** The rows of a statement, in a session of its own. @throws if the server does not answer */
-export async function queryOnce(at: Address, statement: string) {
+export async function queryOnce(
+  at: Address,
+  statement: string,
+): Promise<readonly { readonly [column: string]: unknown }[]> {
   const session = await openMysqlSession(at);
   return (await session.query(statement).finally(() => session.close())).rows;
 }

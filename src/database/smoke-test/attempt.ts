@@ -52,26 +52,27 @@ export type SentRequests = readonly SentRequest[];
 /** These statuses do not change when the cluster has settled. */
 const FINAL_STATUSES = [401, 404, 405, 411, 415, 422, 501];
 
-export const hasSucceeded = ({ value }: SentRequest) => value !== undefined;
+export const hasSucceeded = ({ value }: SentRequest): boolean => value !== undefined;
 
-export const isAbsent = ({ value }: SentRequest) => value === null;
+export const isAbsent = ({ value }: SentRequest): boolean => value === null;
 
 /** Whether the read returned the value that was written. */
-export const shows = ({ value, of }: SentRequest) => value === of.value;
+export const shows = ({ value, of }: SentRequest): boolean => value === of.value;
 
 /** Whether the read of a list returned the element that was appended. */
-export const showsElement = ({ value = null, of }: SentRequest) =>
+export const showsElement = ({ value = null, of }: SentRequest): boolean =>
   isArray(value) && value.includes(of.value);
 
 /** Whether the node has understood the request and refused it. */
-export const isRefused = ({ value, reply }: SentRequest) =>
+export const isRefused = ({ value, reply }: SentRequest): boolean =>
   value === undefined && reply !== null && reply.status < 500;
 
 /** Whether the node has either done or refused the request. */
-export const isAnswered = (attempt: SentRequest) => hasSucceeded(attempt) || isRefused(attempt);
+export const isAnswered = (attempt: SentRequest): boolean =>
+  hasSucceeded(attempt) || isRefused(attempt);
 
 /** Whether the request has failed in a way that waiting does not cure. */
-export const isFinal = ({ value, reply }: SentRequest) =>
+export const isFinal = ({ value, reply }: SentRequest): boolean =>
   value === undefined && FINAL_STATUSES.includes(reply?.status ?? 0);
 
 /** Whether a node says, by the status or words of a failure, that the request is not its job. */
@@ -83,19 +84,22 @@ export function isNotItsJob(attempt: SentRequest): boolean {
 }
 
 /** Whether the reply would count as a success if the definition had no rules for it. */
-export const looksOk = ({ reply, of }: SentRequest) => reply !== null && isOk({}, reply, of.key);
+export const looksOk = ({ reply, of }: SentRequest): boolean =>
+  reply !== null && isOk({}, reply, of.key);
 
 /** Finds the written value in a successful reply, even if the definition does not extract it. */
-export const locateValue = ({ reply, of }: SentRequest) =>
+export const locateValue = ({ reply, of }: SentRequest): string | null =>
   reply !== null && isSuccess(reply.status) ? findValue(reply, of.key, of.value) : null;
 
 /** Whether the reply contains the written value, whether or not the definition extracts it. */
-export const hasValue = (read: SentRequest) => shows(read) || locateValue(read) !== null;
+export const hasValue = (read: SentRequest): boolean => shows(read) || locateValue(read) !== null;
 
 /** Whether the reply contains the written value, but the definition does not extract it. */
-export const isMisread = (read: SentRequest) => hasValue(read) && !shows(read);
+export const isMisread = (read: SentRequest): boolean => hasValue(read) && !shows(read);
 
-export const listNodes = (attempts: SentRequests) => [...new Set(attempts.map(({ node }) => node))];
+export const listNodes = (attempts: SentRequests): string[] => [
+  ...new Set(attempts.map(({ node }) => node)),
+];
 
 /**
  * Whether any of `others` got the same reply as `own`, apart from its key, its value and its node.

@@ -351,7 +351,10 @@ export function describeDifference(
  * Describes where a reply has the name or the address of the leader, as the field `redirect` does.
  * Returns null if it has none.
  */
-export function describeRedirect({ reply, key }: KeyedReply, isLeader: (url: URL) => boolean) {
+export function describeRedirect(
+  { reply, key }: KeyedReply,
+  isLeader: (url: URL) => boolean,
+): string | null {
   const namesLeader = (text: Json): boolean =>
     typeof text === "string" && URL.canParse(toUrl(text)) && isLeader(new URL(toUrl(text)));
   if (isObject(reply.json)) {

@@ -66,13 +66,13 @@ export function diagnose<Name extends keyof Results>(
   name: Name,
   result: Results[Name],
   survey: Survey,
-) {
+): (Mistake | Warning)[] {
   const findings: Finding[] = [RULES[name](result, survey)].flat();
   return findings.filter((finding) => finding !== null);
 }
 
 /** Lists the warnings about the results of all probes that have run. */
-export const listWarnings = (survey: Survey) =>
+export const listWarnings = (survey: Survey): Warning[] =>
   // `Object.keys` does not keep the types of the keys.
   (Object.keys(survey.results) as (keyof Results)[])
     .flatMap((name) => diagnose(name, survey.results[name]!, survey))

@@ -79,7 +79,7 @@ const CURL_OPTIONS = {
 } as const;
 
 /** Splits `Name: value` into the name and the value. */
-export const parseHeader = (header: string) =>
+export const parseHeader = (header: string): [string, string] =>
   /^([^:]*):?\s*(.*)$/.exec(header)!.slice(1) as [string, string];
 
 function parseCurl(f: Operation, line: string): CurlRequest {

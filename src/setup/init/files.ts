@@ -177,7 +177,10 @@ ${ABOUT_TRIALS}`;
  * Chooses the rate and the timeout of runs. The timeout has a margin, because under load and with a
  * larger quorum, operations take longer than the slowest of the smoke test.
  */
-export const chooseRunDefaults = (learned: DatabaseDefinition, slowestMs: number) => ({
+export const chooseRunDefaults = (
+  learned: DatabaseDefinition,
+  slowestMs: number,
+): { rate: number; timeout: string } => ({
   rate: learned.shell === undefined ? 200 : 20,
   timeout: `${Math.min(10, 2 + Math.floor((3 * slowestMs) / 1000))}s`,
   ...learned.run,

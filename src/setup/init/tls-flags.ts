@@ -13,7 +13,16 @@ const FLAGS = [
 ] as const;
 
 /** Separates the flags for TLS from the other arguments of a command. */
-export function takeTlsFlags(args: readonly string[]) {
+export function takeTlsFlags(args: readonly string[]): {
+  tls: {
+    ca?: string | undefined;
+    insecure?: boolean | undefined;
+    cert?: string | undefined;
+    key?: string | undefined;
+    serverName?: string | undefined;
+  };
+  others: string[];
+} {
   const tls: { -readonly [field in keyof TlsSettings]: TlsSettings[field] } = {};
   const others: string[] = [];
   const remaining = [...args];

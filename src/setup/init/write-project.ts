@@ -19,7 +19,11 @@ export const WORKFLOW = ".github/workflows/kvtest.yml";
  * Writes the suite, and the workflow unless it is null. Returns what was done, with a line for each
  * file, and what is left to do.
  */
-export function writeProject(dir: string, suite: string, workflow: string | null) {
+export function writeProject(
+  dir: string,
+  suite: string,
+  workflow: string | null,
+): { done: string[]; next: string[] } {
   const done: string[] = [];
   const next: string[] = [];
   const show = (file: string): string => relative(process.cwd(), resolve(dir, file));
