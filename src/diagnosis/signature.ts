@@ -22,7 +22,8 @@ const SIGNATURES = new Map<string, string>([
   ["missing initial value", "lost-writes"],
   ["diverged replicas", "diverged-replicas"],
   ["crash", "crash"],
-  ["no restart", "no-restart"],
+  // Whether a node exits before or after it has answered its first probe is often a matter of timing.
+  ["no restart", "crash"],
   ["logged failure", "logged-failure"],
   ["no service", "hang"],
   ["stale read", WRONG_ANSWERS],

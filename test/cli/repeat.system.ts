@@ -88,10 +88,13 @@ test("a gate lists all defects with their baselines, and each line confirms the 
     killSignal: "SIGINT",
     forceKillAfterDelay: false,
   });
-  await expect.poll(() => listMeasured(dir), { timeout: 500_000, interval: 500 }).toHaveLength(2);
+  const both = expect.arrayContaining(["lost-writes", expect.stringMatching(/^crash-/)]);
+  await expect.poll(() => listMeasured(dir), { timeout: 500_000, interval: 500 }).toEqual(both);
   stop.abort();
 
-  const { defects } = parseResults((await gate).stdout)[0]!.attempts[0]!;
+  // A forgotten write that a later one replaces shows only as a stale read.
+  const { defects: all } = parseResults((await gate).stdout)[0]!.attempts[0]!;
+  const defects = all.filter(({ name }) => name !== "wrong-answers");
   expect(defects).toMatchObject([
     { name: "lost-writes", baseline: { isComplete: true } },
     { name: expect.stringMatching(/^crash-/), baseline: { isComplete: true } },
@@ -109,7 +112,7 @@ test("a gate lists all defects with their baselines, and each line confirms the 
   expect(await like(1, "")).toBe(`valid ${defects[1]!.name}`);
 });
 
-/** The files of the defects whose test walk has failed six times. */
+/** The names of the defects whose test walk has failed six times. */
 function listMeasured(dir: string): readonly string[] {
   const files = readdirSync(dir, { recursive: true, encoding: "utf8" });
   return files
@@ -120,7 +123,8 @@ function listMeasured(dir: string): readonly string[] {
         "g",
       );
       return (readFileSync(join(dir, file), "utf8").match(hit)?.length ?? 0) >= 6;
-    });
+    })
+    .map((file) => basename(dirname(file)));
 }
 
 test("an election or a stale answer that outlasts the steps of a walk is no fix", async () => {

@@ -1,5 +1,5 @@
 // node two-defects-store.mjs HOST PORT DIRECTORY: one node with PUT and GET /kv/KEY, and a log.
-// BUGS switches on defects, each of which shows in some restarts:
+// BUGS switches on defects, each of which shows in half of the restarts:
 // "forgets" ignores the log, and "crashes" exits at the first request.
 import { appendFileSync, existsSync, readFileSync } from "node:fs";
 import { createServer } from "node:http";
@@ -10,8 +10,8 @@ const bugs = (process.env.BUGS ?? "").split(",");
 const file = `${directory}/log`;
 const lines = existsSync(file) ? readFileSync(file, "utf8").split("\n").slice(0, -1) : [];
 
-const bug =
-  lines.length === 0 ? undefined : ["forgets", "crashes", "none"][Math.floor(3 * Math.random())];
+const chosen = Math.random() < 0.5 ? "forgets" : "crashes";
+const bug = lines.length === 0 ? undefined : chosen;
 const has = (name) => bug === name && bugs.includes(name);
 const data = new Map(has("forgets") ? [] : lines.map((line) => JSON.parse(line)));
 
