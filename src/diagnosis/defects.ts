@@ -144,10 +144,15 @@ export function describeCount({
 }
 
 /** Such as `It shows in 9 of 20 reruns. 31 passes will confirm a fix, in about 25 s.` */
-export function describeBaseline({ hits, reruns, passes, confirmMs }: Baseline): string {
+export function describeBaseline(baseline: Baseline): string {
+  const { hits, reruns, isComplete, passes, confirmMs } = baseline;
   const seconds = Math.max(1, Math.round(confirmMs / 1000));
   const time = seconds < 100 ? `${seconds} s` : `${formatNumber(Math.round(seconds / 60))} min`;
-  return `It shows in ${hits} of ${formatCount(reruns, "rerun")}. ${passes} passes will confirm a fix, in about ${time}.`;
+  const frequency = `It shows in ${hits} of ${formatCount(reruns, "rerun")}`;
+  const confirmation = `${formatNumber(passes)} passes will confirm a fix, in about ${time}`;
+  return isComplete
+    ? `${frequency}. ${confirmation}.`
+    : `${frequency} so far. Unless more are measured, ${confirmation}.`;
 }
 
 /** All defects in full, as lines. */

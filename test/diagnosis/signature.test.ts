@@ -2,7 +2,11 @@
 
 import { expect, test } from "vitest";
 import type { Pattern } from "../../checker/pattern.js";
-import { addConfirmationTime, formatDefectCommand } from "../../src/diagnosis/defects.js";
+import {
+  addConfirmationTime,
+  describeBaseline,
+  formatDefectCommand,
+} from "../../src/diagnosis/defects.js";
 import { PATTERN_NAMES } from "../../src/diagnosis/patterns.js";
 import { nameSignature, SIGNATURE_FORM, sortByHarm } from "../../src/diagnosis/signature.js";
 
@@ -26,7 +30,7 @@ test("every wrong answer is one defect, but lost writes, a hang and a crash are 
   ]);
 });
 
-test("crashes are one defect only if they have the same error, and happen at the same stage", () => {
+test("crashes are one defect only if they have the same error, whether the node had started or not", () => {
   const names = [
     nameSignature({ pattern: "crash", variant: "index out of range" }),
     nameSignature({ pattern: "crash", variant: "index out of range" }),
@@ -34,7 +38,7 @@ test("crashes are one defect only if they have the same error, and happen at the
     nameSignature({ pattern: "no restart", variant: "no such file" }),
   ];
 
-  expect(names.map((name) => names.indexOf(name))).toEqual([0, 0, 2, 3]);
+  expect(names.map((name) => names.indexOf(name))).toEqual([0, 0, 2, 2]);
 });
 
 test("each signature can be the name of a folder", () => {
@@ -69,5 +73,15 @@ test("the line of a defect names it unless it is the first, and allows the time 
     "npx kvtest run --seed 1",
     like,
     "npx kvtest run --for 3m --like runs/a",
+  ]);
+});
+
+test("a baseline says how long a confirmation takes, and whether measuring on would shorten that", () => {
+  expect([
+    describeBaseline({ hits: 9, reruns: 20, isComplete: true, passes: 31, confirmMs: 25_000 }),
+    describeBaseline({ hits: 1, reruns: 5, isComplete: false, passes: 900, confirmMs: 600_000 }),
+  ]).toEqual([
+    "It shows in 9 of 20 reruns. 31 passes will confirm a fix, in about 25 s.",
+    "It shows in 1 of 5 reruns so far. Unless more are measured, 900 passes will confirm a fix, in about 10 min.",
   ]);
 });
