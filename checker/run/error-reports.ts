@@ -89,8 +89,12 @@ const EPILOGUE =
 
 export const isEpilogue = (line: string): boolean => EPILOGUE.test(line);
 
+/** Python draws a margin beside the errors of a group. */
+const MARGIN = /^ +\| /;
+
 /** Lists the errors in the lines of a log, which have their indentation and are not empty. */
-export function listErrorReports(lines: readonly string[]): readonly ErrorReport[] {
+export function listErrorReports(log: readonly string[]): readonly ErrorReport[] {
+  const lines = log.map((line) => line.replace(MARGIN, ""));
   const reports: ErrorReport[] = [];
   for (let at = 0; at < lines.length; ) {
     const report =
@@ -258,7 +262,10 @@ const FRAMES = [
 /** Go and Rust print the place of a frame below its function. */
 const PLACE = /^\s+(?:at )?(\S+\.(?:go|rs|s):\d+(?::\d+)?)(?: \+0x.*)?$/;
 /** The frames in which Go and Rust begin to panic are the same for all errors. */
-const OF_RUNTIME = /^(?:runtime\.|panic\()|\/rustc\/\w+\/library\/|^\d+: (?:core::|std::|_*rust)/;
+const OF_RUNTIME =
+  /^(?:runtime\.|panic\()|\/rustc\/\w+\/library\/|^\d+: +(?:0x\w+ - <*)?(?:(?:core|std)[:[]|_*rust)/;
+/** After an overflow, Go prints the stack of its runtime before that of the program. */
+const RUNNING_GOROUTINE = /^goroutine \d+ .*\[running/;
 
 /** Reads the first stack that begins soon after this index. `to` is the index after it, or `from` if there is none. */
 function readStack(lines: readonly string[], from: number): Pick<ErrorReport, "stack" | "to"> {
@@ -287,7 +294,8 @@ function readStack(lines: readonly string[], from: number): Pick<ErrorReport, "s
     at += place === undefined ? 1 : 2;
   }
   const own = frames.filter((frame) => !OF_RUNTIME.test(frame));
-  return { stack: own.length > 0 ? own : frames, to: at };
+  if (own.length > 0) return { stack: own, to: at };
+  return RUNNING_GOROUTINE.test(lines[at] ?? "") ? readStack(lines, at) : { stack: frames, to: at };
 }
 
 /** The index of the first of `count` lines from this index on that matches, or -1. */
