@@ -61,10 +61,17 @@ interface SentOperation {
   readonly sentNs: number;
 }
 
-/** A single request that a trial has asked for. */
-interface Order {
-  readonly wants: RequestKind;
+/** How a single request differs from one that is drawn as usual. */
+export interface RequestOptions {
+  /** The request of an earlier trial that it repeats. */
   readonly same?: SentRequest;
+  /** How long its client waits for the reply. Default: as in the test. */
+  readonly timeoutMs?: number;
+}
+
+/** A single request that a trial has asked for. */
+interface Order extends RequestOptions {
+  readonly wants: RequestKind;
   /** The clients that may send it. */
   readonly clients: readonly number[];
   readonly resolve: (completion: OpEvent | null) => void;
@@ -139,7 +146,8 @@ export class Pacer implements Generator {
       const op = this.#drawOrdered(order, context);
       if (op !== null) {
         this.#ordered.set(op.process, order);
-        return { kind: "op", op, next: this };
+        const { timeoutMs } = order;
+        return { kind: "op", op: timeoutMs === undefined ? op : { ...op, timeoutMs }, next: this };
       }
       order.resolve(null);
     }
@@ -215,10 +223,10 @@ export class Pacer implements Generator {
   request(
     wants: RequestKind,
     clients: readonly number[],
-    same?: SentRequest,
+    options: RequestOptions = {},
   ): Promise<OpEvent | null> {
     return new Promise((resolve) => {
-      this.#orders.push({ wants, same, clients, resolve });
+      this.#orders.push({ ...options, wants, clients, resolve });
       this.wake();
     });
   }

@@ -33,10 +33,11 @@ import {
   type TrialResult,
   UNCOUNTED_MESSAGES,
 } from "../core/trial.js";
-import type { RequestKind, SentRequest } from "../workload/generator.js";
+import type { RequestKind } from "../workload/generator.js";
 import { awaitChangedNodes, awaitEarlierRepairs, needsQuiet } from "./changed-nodes.js";
 import { findFixedLeader, findLeader, noteLeader } from "./find-leader.js";
 import { interpret } from "./interpreter.js";
+import type { RequestOptions } from "./pacer.js";
 import { probeKeys, probeLastKeys, recordBlockedKeys } from "./probe-keys.js";
 import { awaitRecovery } from "./recovery.js";
 import type { Run } from "./run-context.js";
@@ -44,6 +45,7 @@ import { drawsRequests, SentRequests } from "./sent-requests.js";
 import { ANY_WRITE, awaitServed, listLostWriting, type ServiceWait } from "./serving.js";
 import { TrialFaults } from "./trial-faults.js";
 import {
+  choosePatience,
   chooseProgressTimeout,
   chooseRecoveryTimeout,
   SHORT_TIMEOUT_MS,
@@ -445,8 +447,13 @@ class ActionInterpreter {
   async #send(instruction: InstructionOf<"send">): Promise<void> {
     const { request, to, count, same, limitMs } = instruction;
     const note = this.#noteRequests(instruction);
+    // Otherwise a wrong answer that only comes after the timeout would look like none.
+    const timeoutMs = this.#trial.walk?.isSlow ? choosePatience(this.#run.test) : undefined;
     const answers = Array.from({ length: count }, async (_, i) => {
-      const answer = await this.#request(request, to[i % to.length]!, same?.[i]);
+      const answer = await this.#request(request, to[i % to.length]!, {
+        same: same?.[i],
+        timeoutMs,
+      });
       note(i, answer);
     });
     this.#answers.push(...answers);
@@ -472,7 +479,7 @@ class ActionInterpreter {
 
     const ask = async (node: string): Promise<void> => {
       asked.add(node);
-      const answer = await this.#request(request, node, same);
+      const answer = await this.#request(request, node, { same });
       asked.delete(node);
       if (!served.signal.aborted) note(0, answer);
       // An earlier try may have taken effect, and the same compare-and-set would never be served.
@@ -544,11 +551,11 @@ class ActionInterpreter {
   }
 
   /** If the node has no clients of its own, any client sends the request wherever it usually does. */
-  #request(kind: RequestKind, node: string, same?: SentRequest): Promise<OpEvent | null> {
+  #request(kind: RequestKind, node: string, options?: RequestOptions): Promise<OpEvent | null> {
     const { pacer, threads } = this.#run;
     const all = [...Array(threads.count).keys()];
     const own = all.filter((client) => this.#isAt(client, node));
-    return pacer.request(kind, own.length > 0 ? own : all, same);
+    return pacer.request(kind, own.length > 0 ? own : all, options);
   }
 
   /** Returns a function that records the requests of the current instruction, if a rerun needs them. */

@@ -89,6 +89,10 @@ export function chooseProgressTimeout({
   return Math.max(usualMs, 2 * timeoutMs, findConvergenceLimit(limits) ?? 0);
 }
 
+/** How long the requests of a slow walk wait for their answers, while its faults last. */
+export const choosePatience = ({ timeoutMs }: Run["test"]): number =>
+  Math.max(PROGRESS_TIMEOUT_MS, 2 * timeoutMs);
+
 /** How long a wait for the database to serve again goes on. It is short once the run has failed. */
 export const chooseRecoveryTimeout = (run: Run): number =>
   run.tracker.hasFailed ? SHORT_TIMEOUT_MS : findRecoveryLimit(run);

@@ -147,7 +147,8 @@ test("an election or a stale answer that outlasts the steps of a walk is no fix"
   const slower = await runInProject(dir, [...LIKE, "--fail-fast"], { ...broken, ELECT_MS: "4500" });
   expect(slower.exitCode, slower.output).toBe(1);
 
-  const late = await runInProject(dir, [...LIKE, "--fail-fast"], { ...broken, ASK_MS: "600" });
+  // This answer comes after the timeout of the clients, too.
+  const late = await runInProject(dir, [...LIKE, "--fail-fast"], { ...broken, ASK_MS: "3000" });
   expect(late.exitCode, late.output).toBe(1);
 
   const regression = await runInProject(dir, ["ci", "--quiet", "--fail-fast", "--runs", "5"], {
