@@ -3,12 +3,13 @@
 import { countBy } from "es-toolkit";
 import { expect, test } from "vitest";
 import type { ResolvedTest } from "../../src/core/resolved-test.js";
-import { addReruns } from "../../src/gate/with-reruns.js";
+import { addReruns, leaveOutReruns } from "../../src/gate/with-reruns.js";
 import type { RerunPlan } from "../../src/rerun/policy.js";
 import type { RerunTarget } from "../../src/rerun/target.js";
 import type { ClusterState, Job, Scheduler, SearchState } from "../../src/search/policy.js";
 import type { JobLabel, SearchRecord } from "../../src/search/records.js";
 import { shapeWalk } from "../rerun/play-reruns.js";
+import { describeCluster, recordCluster, recordTrial } from "./search-records.js";
 
 const FOR_MS = 60_000;
 
@@ -141,4 +142,32 @@ test("the reruns end with the time, unless first trials keep the gate running an
   expect(createGate(FIRST_TRIAL).next({ ...kept, others: kept.others.slice(1) })!.label).toBe(
     FIRST_TRIAL,
   );
+});
+
+test("the search sees all its own records and jobs, and none of a rerun", () => {
+  const { label } = createGate(null).next(STATE)!;
+  const own = [recordTrial(0), recordCluster(0, "invalid", { first: WALK }), FAILED];
+  const records = [...own, recordTrial(1, label), recordCluster(1, "unknown", { first: label })];
+  const others = [label, WALK, null].map((job) => describeCluster(job));
+  const seen = leaveOutReruns({ ...STATE, records, others });
+
+  expect([seen.records, seen.others.map(({ job }) => job)]).toEqual([own, [null, WALK, null]]);
+});
+
+test("no rerun begins in the last two seconds, and a cluster that ends keeps none going", () => {
+  const choose = (leftMs: number) =>
+    createGate(null).next({
+      ...STATE,
+      others: [describeCluster(null)],
+      elapsedMs: FOR_MS - leftMs,
+    });
+
+  expect([choose(2000)?.label.share, choose(1999)]).toEqual(["reruns of hang", null]);
+});
+
+test("the reruns of each of several defects are stopped when the time is over", () => {
+  const rerun = toCluster(createGate(null).next(STATE)!);
+  const gate = createGate(null, ["lost-writes", "hang"]);
+
+  expect(gate.isObsolete(rerun, { ...STATE, elapsedMs: FOR_MS })).toBe(true);
 });

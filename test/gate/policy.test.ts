@@ -1,0 +1,174 @@
+/** Which test and which trial the jobs of a gate get, and when its clusters are stopped. */
+
+import { expect, test } from "vitest";
+import {
+  createGatePolicy,
+  createJob,
+  describeProgress,
+  type GatePlan,
+} from "../../src/gate/policy.js";
+import { joinShares } from "../../src/gate/shares.js";
+import type { SearchState } from "../../src/search/policy.js";
+import type { JobLabel } from "../../src/search/records.js";
+import { planReference } from "../config/plan-test.js";
+import { describeCluster, describeSearch, recordCluster, recordTrial } from "./search-records.js";
+
+const FOR_MS = 60_000;
+const SEED = 100;
+const RAFT = { mode: "raft", nodes: 3, nemesis: "kill,partition,pause" };
+const REAL = planReference(RAFT, SEED);
+const SIMULATED = planReference({ ...RAFT, simulate: true }, SEED);
+
+/** A gate with the shares "usual" and "busy". */
+const planGate = (resolved = REAL): GatePlan => ({
+  shares: joinShares([{ prefix: "", resolved, weight: 1 }]).filter(({ name }) =>
+    ["usual", "busy"].includes(name),
+  ),
+  forMs: FOR_MS,
+});
+const GATE = planGate();
+const WALK = { share: "busy", number: 7 };
+
+const pick = (label: JobLabel, state: Partial<SearchState>, plan = GATE) =>
+  createJob(label, plan, describeSearch(state)).drawTrial!();
+
+test("a job gets a trial of its own share, which is checked for its situation if it aims at that", () => {
+  expect(pick(WALK, {}).trial.aims).toBeUndefined();
+  expect(pick({ ...WALK, isAimed: true }, {}).trial.aims).toEqual(["all-down"]);
+});
+
+test.each<[string, Partial<JobLabel>, number, number | undefined]>([
+  ["ends with the search", {}, 20_000, 40_000],
+  ["gets at least a second", {}, FOR_MS + 5000, 1000],
+  ["has no limit if it aims at a situation", { isAimed: true }, FOR_MS, undefined],
+  ["has no limit if it must show the effect of a fault", { effect: "kill" }, FOR_MS, undefined],
+  ["has no limit if it is repeated", { isRepeated: true }, FOR_MS, undefined],
+  ["has a limit if no pass can follow", { isAimed: true, endsInTime: true }, 20_000, 40_000],
+])("a trial %s", (_, label, elapsedMs, limitMs) => {
+  expect(pick({ ...WALK, ...label }, { elapsedMs }).trial.limitMs).toBe(limitMs);
+});
+
+test("a cluster may wait for its store as long as the search goes on, but at most five minutes", () => {
+  const plans = [GATE, { ...GATE, forMs: 3_600_000 }, { ...GATE, failFast: true }];
+  expect(plans.map((plan) => pick(WALK, {}, plan).leftMs)).toEqual([FOR_MS, 300_000, 0]);
+});
+
+test("a trial waits for the latest failover that was measured in its own group", () => {
+  const records = [
+    recordTrial(0, { failover: { state: "known", ms: 100 } }),
+    recordTrial(1, { failover: { state: "known", ms: 4000 } }),
+    recordTrial(2, { failover: { state: "known", ms: 200 }, group: 1 }),
+    recordTrial(3, { failover: { state: "never" } }),
+    recordTrial(4),
+  ];
+  const { trial, failover } = pick(WALK, { records });
+
+  expect(failover).toEqual({ state: "known", ms: 4000 });
+  expect(trial.actions).not.toEqual(pick(WALK, { records: records.slice(0, 1) }).trial.actions);
+});
+
+test("a simulated trial depends neither on the time nor on other clusters", () => {
+  const plan = planGate(SIMULATED);
+  const records = [recordTrial(0, { failover: { state: "known", ms: 4000 } })];
+  const alone = pick(WALK, {}, plan);
+
+  expect(pick(WALK, { records, elapsedMs: FOR_MS }, plan)).toEqual(alone);
+  expect(alone.trial.actions).not.toEqual([]);
+});
+
+test("each real cluster has a seed of its own, and each simulated one that of its job", () => {
+  const drawSeed = (plan: GatePlan): number =>
+    createJob(WALK, plan, describeSearch()).drawTest(3).resolved.test.seed;
+
+  expect([drawSeed(GATE), drawSeed(planGate(SIMULATED))]).toEqual([SEED + 3, SEED + WALK.number]);
+});
+
+test.each([
+  ["real", REAL, true],
+  ["simulated", SIMULATED, false],
+])("a drawn test runs its own trials, and may end at a violation: %s", (_, resolved, failFast) => {
+  const draw = (number: number, leftMs: number) => ({ resolved, command: `${number} ${leftMs}` });
+  const plan = { shares: joinShares([], { count: 1, draw }), forMs: FOR_MS };
+  const job = createGatePolicy(plan).next(describeSearch({ elapsedMs: 20_000 }))!;
+
+  expect(job.drawTrial).toBeUndefined();
+  expect(job.drawTest(3).resolved).toBe(resolved);
+  expect(job.drawTest(3).controls).toEqual({ command: "0 40000", failFast });
+});
+
+test("a database that was already running gets no trial after a violation, which would be blamed for it", () => {
+  const goesOn = (isAttached: boolean, hasViolation: boolean): boolean =>
+    createGatePolicy({ ...GATE, isAttached }).next(describeSearch({ hasViolation })) !== null;
+
+  expect([goesOn(true, true), goesOn(true, false), goesOn(false, true)]).toEqual([
+    false,
+    true,
+    true,
+  ]);
+});
+
+test("two clusters do not aim at the same situation, and one that ends aims at none", () => {
+  const policy = createGatePolicy(GATE);
+  const first = policy.next(describeSearch())!.label;
+  const others = [describeCluster(first), describeCluster(null)];
+
+  expect([first, policy.next(describeSearch({ others }))!.label]).toMatchObject([
+    { share: "usual", isAimed: true },
+    { share: "busy", isAimed: true },
+  ]);
+});
+
+test("near the end, a running cluster still gets a trial, but no new one starts", () => {
+  const policy = createGatePolicy(GATE);
+  const records = GATE.shares.map(({ name, effects }) => recordTrial(0, { share: name, effects }));
+  const state = describeSearch({ records, elapsedMs: FOR_MS - 5000, startMs: 2000 });
+
+  expect(policy.next(state)).toBeNull();
+  expect(policy.next({ ...state, asking: describeCluster(WALK) })).not.toBeNull();
+});
+
+test.each<[string, boolean, number, "valid" | "invalid" | "unknown", boolean]>([
+  ["a failed campaign after its time", true, FOR_MS, "invalid", true],
+  ["a failed campaign within its time", true, FOR_MS - 1, "invalid", false],
+  ["a campaign that may still pass", true, FOR_MS, "valid", false],
+  ["a campaign without a verdict", true, FOR_MS, "unknown", false],
+  ["a failed gate", false, FOR_MS, "invalid", false],
+])(
+  "clusters are stopped only if they can show nothing more: %s",
+  (_, isCampaign, elapsedMs, status, isStopped) => {
+    const records = [recordCluster(0, "valid"), recordCluster(1, status)];
+    const policy = createGatePolicy({ ...GATE, isCampaign });
+
+    expect(policy.isObsolete(describeCluster(WALK), describeSearch({ records, elapsedMs }))).toBe(
+      isStopped,
+    );
+  },
+);
+
+test("a gate passes only with a trial of each share", () => {
+  const trials = GATE.shares.map(({ name, effects }) => recordTrial(0, { share: name, effects }));
+  const judge = (count: number) =>
+    createGatePolicy(GATE).judge([...trials.slice(0, count), recordCluster(0, "valid")]).status;
+
+  expect([judge(1), judge(2)]).toEqual(["unknown", "valid"]);
+});
+
+test("the progress names what a pass lacks, and what it could do without only while that is tried", () => {
+  const plan = { ...GATE, shares: GATE.shares.map((share) => ({ ...share, effects: [] })) };
+  const aim = { name: "it happened", count: 0, obstacle: "no write succeeded" };
+  const records = [recordTrial(0, { share: "busy", aim })];
+  const describe = (job: JobLabel) => {
+    const others = [describeCluster(job), describeCluster(null, { isParked: true })];
+    return describeProgress(plan, describeSearch({ records, others, elapsedMs: 20_000 }));
+  };
+
+  expect(describe({ ...WALK, isAimed: true }).missing).toEqual(["usual", "busy"]);
+  expect(describe(WALK)).toEqual({
+    trials: 1,
+    clusters: 2,
+    parked: 1,
+    defects: 0,
+    leftMs: 40_000,
+    missing: ["usual"],
+  });
+});

@@ -1,0 +1,56 @@
+/** Made-up records and states of a search, in which a test sets only what matters to it. */
+
+import type { ClusterState, SearchState } from "../../src/search/policy.js";
+import type { ClusterRecord, JobLabel, TrialRecord } from "../../src/search/records.js";
+
+/** By default, a whole trial of the share "usual" that aims at its situation. */
+export const recordTrial = (cluster: number, more: Partial<TrialRecord> = {}): TrialRecord => ({
+  kind: "trial",
+  cluster,
+  share: "usual",
+  number: 0,
+  isAimed: true,
+  tookMs: 1000,
+  effects: [],
+  isWhole: true,
+  ...more,
+});
+
+export const recordCluster = (
+  cluster: number,
+  status: ClusterRecord["status"],
+  more: Partial<ClusterRecord> = {},
+): ClusterRecord => ({
+  kind: "cluster",
+  cluster,
+  status,
+  because: `Cluster ${cluster} is ${status}.`,
+  neighbours: 8,
+  ...more,
+});
+
+/** By default, a cluster of the first subject that has just begun this job. */
+export const describeCluster = (
+  job: JobLabel | null,
+  more: Partial<ClusterState> = {},
+): ClusterState => ({
+  number: 0,
+  subject: "0",
+  job,
+  tookMs: 0,
+  isStarting: false,
+  isParked: false,
+  hasNoPlace: false,
+  ...more,
+});
+
+/** By default, a search that is about to start its first cluster. */
+export const describeSearch = (more: Partial<SearchState> = {}): SearchState => ({
+  records: [],
+  asking: null,
+  others: [],
+  elapsedMs: 0,
+  startMs: 0,
+  hasViolation: false,
+  ...more,
+});
