@@ -1,0 +1,159 @@
+/** Which jobs a sweep gives out, which tests they get, and when its clusters are stopped. */
+
+import { beforeAll, expect, test } from "vitest";
+import type { Job } from "../../src/search/policy.js";
+import {
+  listClusterRecords,
+  listTrialRecords,
+  type RunSummary,
+  type SearchRecord,
+} from "../../src/search/records.js";
+import { type PlannedSweep, SHARES } from "../../src/sweep/plan.js";
+import { createSweepPolicy, describeProgress, runsAlone } from "../../src/sweep/policy.js";
+import { describeCluster, describeSearch, recordCluster } from "../gate/search-records.js";
+import { CHECKS, plan, play, type Store, WALK_MS } from "./play-sweep.js";
+
+const FLAGS = { mode: "quorum", nodes: "3", readQuorum: "2", writeQuorum: "2,3", runs: "2" };
+let real: PlannedSweep;
+let simulated: PlannedSweep;
+beforeAll(async () => {
+  real = await plan({ ...FLAGS, expect: "fresh,durable,converges", for: "60s" });
+  simulated = await plan({ ...FLAGS, expect: "fresh,durable,converges", simulate: true });
+});
+
+const isFigures = ({ share }: { readonly share: string }) => share.endsWith(SHARES.figures);
+
+/** The records of a sweep up to its first walk. */
+function measure(sweep: PlannedSweep, stores: readonly Store[]): readonly SearchRecord[] {
+  const records = play(sweep, stores);
+  return records.slice(
+    0,
+    records.findIndex((one) => one.kind === "trial" && !isFigures(one)),
+  );
+}
+
+const chooseNext = (sweep: PlannedSweep, records: readonly SearchRecord[], elapsedMs = 0): Job =>
+  createSweepPolicy(sweep).next(describeSearch({ records, elapsedMs }))!;
+
+test("the settings take turns in their measurements", () => {
+  expect(listClusterRecords(measure(real, [{}, {}])).map(({ whole }) => whole)).toEqual([
+    { share: "0: figures", number: 0 },
+    { share: "1: figures", number: 0 },
+    { share: "0: figures", number: 1 },
+    { share: "1: figures", number: 1 },
+  ]);
+});
+
+test("only a real measurement runs alone, and records no messages", () => {
+  const describe = (sweep: PlannedSweep, records: readonly SearchRecord[]) => {
+    const job = chooseNext(sweep, records);
+    return [runsAlone(job, sweep), job.drawTest(0).controls?.messages];
+  };
+
+  expect(describe(real, [])).toEqual([true, "none"]);
+  expect(describe(real, measure(real, [{}, {}]))).toEqual([false, undefined]);
+  expect(describe(simulated, [])).toEqual([false, undefined]);
+});
+
+test("simulated measurements run at once, and the walks wait for all of them", () => {
+  const others = [];
+  for (let job; (job = createSweepPolicy(simulated).next(describeSearch({ others }))); ) {
+    others.push(describeCluster(job.label, { isParked: true, hasNoPlace: true }));
+  }
+  expect(others.map(({ job }) => isFigures(job!))).toEqual([true, true, true, true]);
+});
+
+test("the time of the walks counts from the end of the last measurement", () => {
+  const records = play(real, [{}, {}]).map((one, i) => ({ ...one, endedMs: 1000 * i }));
+  const endsMs = 1000 * (measure(real, [{}, {}]).length - 1) + real.forMs;
+
+  expect(describeProgress(real, describeSearch({ records })).leftMs).toBe(endsMs);
+  expect(chooseNext(real, records, endsMs - WALK_MS)).not.toBeNull();
+  expect(chooseNext(real, records, endsMs)).toBeNull();
+});
+
+test("a walk expects all that its setting has not violated yet, and a measurement everything", () => {
+  const stale = [{ stale: 1 }, { stale: 1 }];
+  const listExpected = (records: readonly SearchRecord[]) =>
+    chooseNext(real, records).drawTest(0).resolved.test.expectedChecks.toSorted();
+  const all = ["converges", "durable", "fresh", "linearizable"];
+
+  expect(listExpected(measure(real, [{}, {}]))).toEqual(all);
+  expect(listExpected(measure(real, stale))).toEqual(["converges", "durable"]);
+  expect(listExpected(measure(real, stale).slice(0, 4))).toEqual(all);
+});
+
+test("real replicas are waited for only briefly if those of their setting have diverged before", () => {
+  const hasDiverged = (sweep: PlannedSweep, store: Store) => {
+    const longer = { ...sweep, forMs: 60_000 };
+    const job = chooseNext(longer, play(sweep, [store, store]));
+    return job.drawTest(0).controls!.measured!.hasDiverged;
+  };
+
+  expect(hasDiverged(real, { violates: ["converges"] })).toBe(true);
+  expect(hasDiverged(real, { violates: ["fresh"] })).toBe(false);
+  expect(hasDiverged(real, {})).toBe(false);
+  expect(hasDiverged(simulated, { violates: ["converges"] })).toBeUndefined();
+});
+
+test.each<[string, boolean, number, "invalid" | "unknown", boolean]>([
+  ["it only waits, and its setting has crashed", true, 0, "invalid", true],
+  ["it works", false, 0, "invalid", false],
+  ["another setting has crashed", true, 1, "invalid", false],
+  ["its setting only lacks evidence", true, 0, "unknown", false],
+])("a cluster is stopped or not if %s", (_, isParked, group, status, isStopped) => {
+  const summary = { problem: { status, because: "" } } as RunSummary;
+  const records = [
+    recordCluster(0, "unknown", { group: 0 }),
+    recordCluster(1, "valid", { group: 0, summary: {} as RunSummary }),
+    recordCluster(2, status, { group, summary }),
+  ];
+  const cluster = describeCluster(null, { group: 0, isParked });
+
+  expect(createSweepPolicy(real).isObsolete(cluster, describeSearch({ records }))).toBe(isStopped);
+});
+
+test("after its time, a real setting that is refuted only shows how many nodes may be down", () => {
+  const listWalks = (sweep: PlannedSweep) =>
+    listTrialRecords(play(sweep, [{ stale: 1 }, {}])).filter((trial) => !isFigures(trial));
+  const listRefuted = (sweep: PlannedSweep) =>
+    listWalks(sweep).flatMap(({ group, share }) => (group === 0 ? share : []));
+
+  expect(listRefuted(real)).toEqual([`0: ${SHARES.oneDown}`, `0: ${SHARES.moreDown}`]);
+  expect(listRefuted(simulated)).toContain("0: busy");
+  expect(listWalks(real).filter(({ endsInTime }) => endsInTime)).toEqual([]);
+});
+
+test("a cluster stays with its setting while that lacks something", () => {
+  const records = measure(real, [{}, {}]);
+  const choose = (subject: string) => {
+    const asking = describeCluster(null, { subject });
+    return createSweepPolicy(real).next(describeSearch({ records, asking }))!.subject;
+  };
+
+  expect([choose("0"), choose("1")]).toEqual(["0", "1"]);
+});
+
+test("a setting that has crashed, or does not start, gets no further walk", () => {
+  const records = play(real, [{ fault: "crashes after the load" }, { fault: "does not start" }]);
+  expect(listTrialRecords(records).filter((trial) => !isFigures(trial))).toEqual([]);
+});
+
+test("a setting with nothing left to violate still expects what its test does", () => {
+  const records = play(simulated, [{ violates: CHECKS }, { violates: CHECKS }]);
+  const firstFailure = records.findIndex(
+    (one) => one.kind === "cluster" && one.group === 0 && one.status === "invalid",
+  );
+  const own = { ...simulated, settings: simulated.settings.slice(0, 1) };
+  const job = chooseNext(own, [
+    ...measure(simulated, [{}, {}]),
+    ...records.slice(firstFailure - 1, firstFailure + 1),
+  ]);
+
+  expect(job.drawTest(0).resolved.test.expectedChecks).toContain("durable");
+});
+
+test("the policy's verdict is a row for each setting", () => {
+  const rows = createSweepPolicy(real).judge(play(real, [{ stale: 1 }, {}]));
+  expect(rows.map(({ status }) => status)).toEqual(["invalid", "valid"]);
+});
