@@ -30,6 +30,33 @@ test("every wrong answer is one defect, but lost writes, a hang and a crash are 
   ]);
 });
 
+test("the patterns of one kind of harm are one defect, and no wrong answer", () => {
+  const expected: Partial<Record<Pattern, string>> = {
+    "changed data": "changed-data",
+    "value never written": "changed-data",
+    "garbage read": "changed-data",
+    "harmful data": "harmful-data",
+    "lost append": "lost-writes",
+    "missing initial value": "lost-writes",
+    "diverged replicas": "diverged-replicas",
+    "no restart": "crash",
+    "logged failure": "logged-failure",
+    "too many failures": "failed-requests",
+  };
+
+  for (const [pattern, signature] of Object.entries(expected)) {
+    expect(nameSignature({ pattern: pattern as Pattern }), pattern).toBe(signature);
+  }
+});
+
+test("only an error line divides a pattern, so that a rerun with another variant still shows the defect", () => {
+  const patterns = (PATTERN_NAMES as Pattern[]).filter(
+    (pattern) =>
+      nameSignature({ pattern, variant: "a" }) !== nameSignature({ pattern, variant: "b" }),
+  );
+  expect(patterns.toSorted()).toEqual(["crash", "logged failure", "no restart"]);
+});
+
 test("crashes are one defect only if they have the same error, whether the node had started or not", () => {
   const names = [
     nameSignature({ pattern: "crash", variant: "index out of range" }),
@@ -45,6 +72,10 @@ test("each signature can be the name of a folder", () => {
   for (const pattern of PATTERN_NAMES as Pattern[]) {
     expect(nameSignature({ pattern, variant: "../x" })).toMatch(SIGNATURE_FORM);
   }
+});
+
+test.each(["../hang", "hang/../x"])("the path %s is no signature", (path) => {
+  expect(path).not.toMatch(SIGNATURE_FORM);
 });
 
 test("lost data comes before a crash, and that before a wrong answer", () => {

@@ -255,7 +255,9 @@ test("a slow copy in which nobody takes over confirms nothing", () => {
   const store: Store = ({ kind }) => (kind === "slow" ? { hasStalled: true } : {});
   const { confirmation } = measure(spell("lp"), FULL).like(store, NEW);
 
-  expect(confirmation!.obstacle).toMatchObject({ example: { because: /no node took over/ } });
+  expect(confirmation!.obstacle).toMatchObject({
+    example: { because: expect.stringContaining("no node took over") },
+  });
 });
 
 test("a defect that shows only in new clusters is looked for only in those", () => {
