@@ -13,7 +13,7 @@ import { wait } from "../../src/plan/cast.js";
 import { PROBE_PREFIX } from "../../src/run/prober.js";
 import type { Workload } from "../../src/workload/workload.js";
 import { readRecordedHistory } from "../directory/recorded-history.js";
-import { type Library, runService } from "./virtual-service.js";
+import { type Library, runService, sleep } from "./virtual-service.js";
 
 /** The phases of a run: a trial, the recovery and the read-back after it, and the last read-back. */
 type Phase = "run" | "recover" | "read" | "final";
@@ -48,6 +48,8 @@ export interface AilingStore {
   readonly fails?: (request: Request) => boolean | string;
   /** Whether a read finds nothing, although its key has a value. */
   readonly misses?: (request: Request) => boolean;
+  /** For how many ms the answer to a request is delayed. Default: it is not. */
+  readonly delays?: (request: Request) => number;
   readonly isResponding?: (node: string, moment: Moment) => boolean;
   readonly isFormed?: (moment: Moment) => boolean;
   /** The nodes that do not start again after a trial. Null: kvtest cannot restart nodes. */
@@ -56,6 +58,8 @@ export interface AilingStore {
   readonly offers?: "cas" | "transact";
   /** Default: two trials without a fault. */
   readonly trials?: readonly Trial[];
+  /** If set, the run is a cluster of a search that goes on for so many ms, and has one trial. */
+  readonly searchMs?: number;
   readonly fields?: object;
   readonly options?: GivenOptions;
 }
@@ -84,7 +88,7 @@ export const OWN_WORKLOAD: Workload = {
 export const LIMIT_S = 10;
 
 export async function runAilingStore(store: AilingStore) {
-  const { fails, misses, isResponding, isFormed, staysDown = [], offers } = store;
+  const { fails, misses, delays, isResponding, isFormed, staysDown = [], offers, searchMs } = store;
   const values = new Map<string, Json>();
   const requests: Request[] = [];
   const notes: string[] = [];
@@ -113,6 +117,8 @@ export async function runAilingStore(store: AilingStore) {
         requests.push(request);
 
         const error = fails?.(request) ?? false;
+        const delayMs = delays?.(request) ?? 0;
+        if (error === false && delayMs > 0) return sleep(time, delayMs).then(() => answer(request));
         if (error === false) return answer(request);
         if (error === SILENCE) return new Promise<T>(() => undefined);
         if (error === MISMATCH) throw new DefiniteError("mismatch", "another value");
@@ -159,6 +165,10 @@ export async function runAilingStore(store: AilingStore) {
     },
     {
       trials: store.trials ?? [CALM, CALM],
+      pickTrial:
+        searchMs === undefined
+          ? undefined
+          : async (ended) => (ended === null ? { trial: CALM, leftMs: searchMs } : null),
       fields: { edgeCases: [], scans: false, ...store.fields },
       system: () => ({ targets }),
       restartNodes: staysDown === null ? undefined : async () => staysDown,

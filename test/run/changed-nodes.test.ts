@@ -2,9 +2,13 @@
 
 import { mapValues } from "es-toolkit";
 import { expect, test } from "vitest";
+import type { Json, JsonObject } from "../../checker/base/json.js";
 import { findDetails } from "../../checker/checks.js";
+import type { Fault } from "../../nemesis/fault.js";
+import type { Trial } from "../../src/core/trial.js";
 import { findNextStep } from "../../src/diagnosis/next-step.js";
 import type { GivenOptions } from "../../src/option.js";
+import { inject, REVERT_ALL, wait } from "../../src/plan/cast.js";
 import { longTest } from "../support/long-tests.js";
 import { type Mirror, runMirror } from "./virtual-mirror.js";
 
@@ -204,19 +208,17 @@ longTest.each<[string, Partial<Mirror>]>([
   for (const { waitedMs } of returns) expect(waitedMs).toBeGreaterThan(3000);
 });
 
+/** Adds a key to a dump. It gets the prefix of the run, because kvtest ignores all other keys. */
+function addKey(dump: JsonObject, name: string, held: Json): JsonObject {
+  const prefix = Object.keys(dump)
+    .find((key) => key.includes("probe"))
+    ?.split("probe")[0];
+  return prefix === undefined ? dump : { ...dump, [prefix + name]: held };
+}
+
 longTest.each<[string, Partial<Mirror>, object]>([
   ["repairs a key only when it is read", { repairMs: null, repairsOnRead: true }, {}],
-  ["has deleted keys in its dump", { dumps: ({ name }, own) => ({ ...own, [name]: null }) }, {}],
-  [
-    "lists deleted keys as empty siblings",
-    { dumps: ({ name }, own) => ({ ...own, [name]: [null] }) },
-    {},
-  ],
-  [
-    "lists siblings in any order",
-    { dumps: ({ name }, own) => ({ ...own, both: name === "n1" ? [1, 2] : [2, 1] }) },
-    {},
-  ],
+  ["has deleted keys in its dump", { dumps: ({ name }, own) => addKey(own, name, null) }, {}],
   ["keeps kvtest's own keys only at one node", { spreads: (key) => !key.includes("probeW") }, {}],
   ["has followers that serve no reads", { onlyReader: "n3" }, { clientNodes: ["n3"] }],
 ])("all nodes are replaced in a store that %s", async (_, mirror, fields) => {
@@ -470,5 +472,99 @@ longTest.each([true, false])(
 
     // The three repairs take a minute, in which a node gets more than one write per second.
     expect(writes > 50).toBe(!hasDump);
+  },
+);
+
+/** A trial with these faults, one after the other. */
+const hit = (...faults: readonly Fault[]): Trial => ({
+  name: faults.map(({ f }) => f).join(" and "),
+  purpose: "named",
+  actions: [wait(500), ...faults.flatMap((fault) => [inject(fault), wait(100), REVERT_ALL])],
+});
+const PAUSE: Fault = { f: "pause", who: ["n3"] };
+
+test.each<[string, Trial, readonly string[]]>([
+  ["pauses a node and then empties another", hit(PAUSE, { f: "kill", who: ["n2"] }), ["n1"]],
+  ["only pauses a node", hit(PAUSE), []],
+])("a trial that %s waits for an earlier repair or not", async (_, second, awaited) => {
+  const { returns } = await runMirror(
+    { isInMemory: true, hasDump: false, repairMs: 2000 },
+    { ...IN_MEMORY, repair: "3s" },
+    { ...FEW_REQUESTS, expect: "durable" },
+    [hit({ f: "kill", who: ["n1"] }), second],
+  );
+  expect(returns.flatMap(({ nodes }) => nodes)).toEqual(awaited);
+});
+
+longTest(
+  "a store in memory is not accused of what wipes have lost, although they found no file",
+  async () => {
+    const mirror = { isInMemory: true, hasNoFiles: true, repairMs: 5000 };
+    const { verdict } = await runMirror(mirror, IN_MEMORY, hitInTurn("wipe"));
+
+    expect(verdict.status, verdict.because).toBe("unknown");
+    expect(verdict.verdicts.at(-1)!.because).toContain("before the repair");
+  },
+);
+
+/** A trial with this fault, after which it waits for the nodes that were changed. */
+function change(fault: Fault): Trial {
+  const trial = hit(fault);
+  return { ...trial, actions: [...trial.actions, { kind: "await-recovery" }] };
+}
+
+longTest.each<[string, readonly string[], Partial<Mirror>, object]>([
+  ["only one of two answers reads", ["n2", "n3"], { hasDump: false, onlyReader: "n3" }, {}],
+  ["its dump need not have each key", ["n1"], {}, { copies: 2 }],
+])(
+  "an upgraded node without clients is not asked for new keys if %s",
+  async (_, who, mirror, fields) => {
+    const { verdict, returns } = await runMirror(
+      mirror,
+      { ...PREVIOUS, clientNodes: ["n3"], ...fields },
+      { ...FEW_REQUESTS, expect: undefined },
+      [change({ f: "upgrade", who, to: "new" })],
+    );
+    expect(returns).toEqual([]);
+    expect(findDetails(verdict.verdicts, "completed")?.untested).toContainEqual(
+      expect.objectContaining({ why: expect.stringContaining("cannot ask each node") }),
+    );
+  },
+);
+
+longTest("by default, a repair may take most of a minute", async () => {
+  const trials = [change({ f: "wipe", who: ["n1"] })];
+  const { verdict, returns } = await runMirror({ repairMs: 50_000 }, {}, FEW_REQUESTS, trials);
+
+  expect([verdict.status, returns.map(({ missing }) => missing)]).toEqual(["valid", [null]]);
+});
+
+longTest(
+  "a node that was removed and added again is waited for before the next is removed",
+  async () => {
+    const trials = ["n1", "n2"].map((node) => change({ f: "remove", who: [node] }));
+    const { returns } = await runMirror({ repairMs: 2000 }, {}, FEW_REQUESTS, trials);
+
+    expect(returns).toMatchObject(["n1", "n2"].map((node) => ({ nodes: [node], missing: null })));
+  },
+);
+
+longTest(
+  "a store is not accused of a loss if further nodes are emptied after a repair was given up",
+  async () => {
+    const { verdict } = await runMirror(
+      { hasDump: false, repairMs: null },
+      { repair: { until: "true" } },
+      {
+        ...FEW_REQUESTS,
+        workload: "unique-register",
+        set: { "workload.ops-per-key": "1" },
+        expect: "durable",
+        recoveryTimeout: "1s",
+      },
+      ["n1", "n2", "n3"].map((node) => change({ f: "wipe", who: [node] })),
+    );
+    expect(verdict.status, verdict.because).toBe("unknown");
+    expect(verdict.verdicts.at(-1)!.because).toContain("before the repair of n1");
   },
 );

@@ -2,12 +2,14 @@
 
 import { expect, test } from "vitest";
 import type { Json } from "../../checker/base/json.js";
+import type { History } from "../../checker/history/operation.js";
 import { type DatabaseClient, gen } from "../../src/index.js";
 import type { Workload } from "../../src/workload/workload.js";
 import { readRecordedHistory } from "../directory/recorded-history.js";
 import {
   CALM,
   LIMIT_S,
+  MISMATCH,
   OWN_WORKLOAD,
   type Request,
   runAilingStore,
@@ -288,4 +290,111 @@ test.each([
     { workload, trials: [CALM], observer: { phase: (name) => (isFinal = name === "final") } },
   );
   expect(verdict.status, verdict.because).toBe(status);
+});
+
+// With 8 s, the time of a recovery is also the time for which any read-back may stall.
+test.each(["8s", "2s"])(
+  "a node that answers a final read with a mismatch has not lost its reads (limit: %s)",
+  async (recoveryTimeout) => {
+    const { lost, notes } = await runAilingStore({
+      trials: [CALM],
+      options: { recoveryTimeout },
+      fails: (request) =>
+        isWorkloadRead(request) && request.node === "n2" && request.isAfter("final") && MISMATCH,
+    });
+    expect([lost, notes]).toEqual([[], []]);
+  },
+);
+
+test("a store that has never answered a read of the workload is not accused of having stopped", async () => {
+  const { summary, lost } = await runAilingStore({ trials: [CALM], fails: isWorkloadRead });
+  expect([summary, lost]).toEqual([expect.stringMatching(/^unknown/), []]);
+});
+
+/** The processes of each trial and of each read-back, in their order. */
+function listProcessesByPhase({ run, operations }: History): readonly (readonly number[])[] {
+  const begins = run!.filter(({ f }) => ["trial", "read-back", "final"].includes(f));
+  return begins.map((begin) => {
+    const own = operations.filter(
+      ({ invoked }) => begins.findLast(({ index }) => index < invoked) === begin,
+    );
+    return [...new Set(own.map(({ process }) => process))];
+  });
+}
+
+test("the clients keep their sessions through a read-back, so that those are checked across trials", async () => {
+  const { history } = await runAilingStore({});
+  const [first, , second] = listProcessesByPhase(history);
+
+  expect(new Set(second)).toEqual(new Set(first));
+});
+
+test.each(["1", "3"])(
+  "readers that follow the leader continue no earlier session of %s clients",
+  async (concurrency) => {
+    const { history, summary } = await runAilingStore({
+      fields: { clientNodes: "leader" },
+      options: { timeout: "100ms", concurrency },
+      fails: ({ kind, node, phase, isProbe, isAfter }) =>
+        node !== "n1" ||
+        (kind === "write" && !isProbe && phase === "run" && !isAfter("run", 0.5) && SILENCE),
+    });
+    const phases = listProcessesByPhase(history);
+
+    expect(summary).not.toMatch(/^invalid/);
+    expect(phases.map(({ length }) => length)).not.toContain(0);
+    // Each phase has higher numbers than all before it.
+    const sorted = phases.flatMap((processes) => processes.toSorted((a, b) => a - b));
+    expect(sorted).toEqual([...new Set(sorted)].toSorted((a, b) => a - b));
+  },
+);
+
+/** A single trial in which each request has a key of its own. */
+const SINGLE_USE = {
+  trials: [CALM],
+  options: {
+    workload: "unique-register",
+    recoveryTimeout: "2s",
+    set: { "workload.ops-per-key": "1" },
+  },
+};
+
+test("a read-back may take longer than the limit, as long as its reads are answered", async () => {
+  const { summary, requests } = await runAilingStore({
+    ...SINGLE_USE,
+    delays: (request) => (isWorkloadRead(request) && request.phase === "final" ? 700 : 0),
+  });
+  expect(summary).toMatch(/^valid/);
+  expect(requests.findLast(isWorkloadRead)!.isAfter("final", 3)).toBe(false);
+});
+
+test("a node that fails only the final reads of keys that were never written is not accused", async () => {
+  const { summary, lost } = await runAilingStore({
+    ...SINGLE_USE,
+    fails: (request) => isWorkloadRead(request) && !request.exists && request.isAfter("final"),
+  });
+  expect([summary, lost]).toEqual([expect.stringMatching(/^unknown/), []]);
+});
+
+test("a queue is drained although one of those requests gets no answer", async () => {
+  let count = 0;
+  const { record } = await runAilingStore({
+    offers: "transact",
+    trials: [CALM],
+    options: { workload: "total-queue", expect: "total-queue" },
+    fails: ({ kind, isProbe, isAfter }) =>
+      kind === "write" && !isProbe && isAfter("final") && count++ === 0 && SILENCE,
+  });
+  expect([record.hasFinalReads, count > 1]).toEqual([true, true]);
+});
+
+test("the keys of a walk that could not be read back are all read in the end", async () => {
+  const { requests } = await runAilingStore({
+    ...WALKS,
+    // The clients give up after 8 s. The replicas are compared only then, and agree.
+    fails: (request) => isWorkloadRead(request) && request.isAfter("read", 8.01) && MISMATCH,
+  });
+  expect(listKeys(requests, 1, "final")).toEqual(
+    expect.arrayContaining([...listKeys(requests, 1, "run")]),
+  );
 });

@@ -221,3 +221,54 @@ test("a kind of operation that fails once, and that the workload then stops send
   );
   expect([verdict.status, hasFailed], verdict.because).toEqual(["valid", true]);
 });
+
+test("a store that refuses every compare-and-set has not recovered if no check calls that a violation", async () => {
+  const { summary, lost } = await runAilingStore({
+    offers: "cas",
+    options: { expect: "converges" },
+    fails: ({ kind, isAfter }) => kind === "cas" && isAfter("recover") && MISMATCH,
+  });
+  expect([summary, lost]).toEqual([
+    expect.stringMatching(/^invalid/),
+    ["cas at n1", "cas at n2", "cas at n3"],
+  ]);
+});
+
+test("a store that takes no write after a walk is accused, even if the limit is over before any load", async () => {
+  const { summary, lost } = await runAilingStore({
+    trials: [WALK],
+    options: { workload: "unique-register", recoveryTimeout: "2s" },
+    fails: ({ kind, isAfter }) => kind === "write" && isAfter("recover"),
+  });
+  expect([summary, lost]).toEqual([expect.stringMatching(/^invalid/), ["update at any"]]);
+});
+
+test("a rare kind of operation that has only failed so far is waited for, although no probe can send it", async () => {
+  let isRecovering = false;
+  const workload: Workload = {
+    ...OWN_WORKLOAD,
+    operations: { ...OWN_WORKLOAD.operations, rare: "write" },
+    generator: ({ seed }) =>
+      gen.generateOps(seed, (n) => ({ f: n % 25 === 10 ? "rare" : ["spread", "ask"][n % 2]! })),
+  };
+  const client = ({ call }: Library) => ({
+    spread: () => call(() => null),
+    ask: () => call(() => 0),
+    rare: () =>
+      call(() => {
+        if (!isRecovering) throw new Error("busy");
+        return null;
+      }),
+  });
+
+  const { verdict } = await runService(
+    (library) => client(library) as DatabaseClient,
+    { nodes: "2", concurrency: "2", rate: "20" },
+    {
+      workload,
+      trials: [CALM],
+      observer: { phase: (name) => (isRecovering = name === "recover") },
+    },
+  );
+  expect(verdict.status, verdict.because).toBe("valid");
+});

@@ -2,9 +2,11 @@
 
 import { expect, test } from "vitest";
 import type { Trial } from "../../src/core/trial.js";
-import { wait } from "../../src/plan/cast.js";
+import { inject, wait } from "../../src/plan/cast.js";
+import { longTest } from "../support/long-tests.js";
 import {
   type AilingStore,
+  CALM,
   LIMIT_S,
   type Request,
   runAilingStore,
@@ -29,6 +31,16 @@ test("a store is not accused if its definition sends the writes to a node that n
   });
   expect([summary, lost]).toEqual([expect.stringMatching(/^unknown/), []]);
   expect(misroutings).toEqual([expect.stringContaining("but n2 accepts them")]);
+});
+
+test("clients that only write, and at a node that no longer leads, do not make their own nodes lost", async () => {
+  const { summary, lost } = await runAilingStore({
+    fields: FIXED_WRITER,
+    options: { workload: "unique-register", set: { "workload.mix": "write:1" } },
+    fails: ({ kind, node, isAfter }) =>
+      kind === "write" && node !== (isAfter("recover") ? "n2" : "n1"),
+  });
+  expect([summary, lost]).toEqual([expect.stringMatching(/^unknown/), []]);
 });
 
 test.each<[string, (request: Request) => boolean]>([
@@ -196,3 +208,41 @@ test("a wait for writes that is in vain blames no node while some writes succeed
   });
   expect([summary, lost]).toEqual([expect.stringMatching(/^valid/), []]);
 });
+
+longTest("a store that serves again just after kvtest's own limit is not accused", async () => {
+  const { summary, lost } = await runAilingStore({
+    staysDown: null,
+    trials: [CALM],
+    options: { recoveryTimeout: undefined },
+    fails: ({ kind, node, isAfter }) =>
+      kind === "read" && node === "n2" && isAfter("recover", 40.5),
+  });
+  expect([summary, lost]).toEqual([expect.not.stringMatching(/^invalid/), ["read at n2"]]);
+});
+
+longTest.each([
+  ["the user's", "10s", 20, "invalid"],
+  ["kvtest's own", undefined, 45, "valid"],
+])("a search that goes on extends %s limit or not", async (_, recoveryTimeout, seconds, status) => {
+  const { summary } = await runAilingStore({
+    searchMs: 60_000,
+    staysDown: null,
+    options: { recoveryTimeout },
+    fails: ({ isAfter }) => isAfter("recover", seconds),
+  });
+  expect(summary.split(":")[0], summary).toBe(status);
+});
+
+longTest(
+  "if clients write at their own nodes and only one took those writes, another may take them",
+  async () => {
+    const { lost, trials } = await runAilingStore({
+      fields: { writeNodes: ["n1", "n2", "n3"], smokeTest: false },
+      // Only what a node has served before the first fault is due afterwards.
+      trials: [{ ...CALM, actions: [wait(1000), inject({ f: "kill", who: ["n1"] })] }, CALM],
+      fails: ({ kind, node, isAfter }) =>
+        kind === "write" && node !== (isAfter("recover") ? "n2" : "n1"),
+    });
+    expect([lost, trials]).toEqual([[], 2]);
+  },
+);

@@ -7,6 +7,7 @@ import type { Json, JsonObject } from "../../checker/base/json.js";
 import { nodeReturn } from "../../checker/run/run-record.js";
 import type { System, Target, Version } from "../../nemesis/system.js";
 import type { Time } from "../../nemesis/time.js";
+import type { Trial } from "../../src/core/trial.js";
 import type { GivenOptions } from "../../src/option.js";
 import { readRecordedHistory } from "../directory/recorded-history.js";
 import { runService } from "./virtual-service.js";
@@ -20,6 +21,8 @@ export interface Mirror {
   readonly hasDump: boolean;
   /** Whether a node loses its data when it stops. */
   readonly isInMemory: boolean;
+  /** Whether a wipe finds nothing to delete. Default: it deletes a byte. */
+  readonly hasNoFiles: boolean;
   /** Whether a message from this version to the other one is dropped. */
   readonly dropsMixed: (from: Version) => boolean;
   /** After so many nodes were emptied, the next read of a value finds nothing. */
@@ -61,7 +64,12 @@ const listData = (nodes: readonly Node[]): JsonObject =>
  * The result also lists the nodes that were emptied and upgraded, in the order of the first time, and
  * kvtest's waits for them.
  */
-export async function runMirror(mirror: Partial<Mirror>, fields: object, options: GivenOptions) {
+export async function runMirror(
+  mirror: Partial<Mirror>,
+  fields: object,
+  options: GivenOptions,
+  trials?: readonly Trial[],
+) {
   const { repairMs = 0, hasDump = true, isInMemory, dropsMixed, onRemove } = mirror;
   const nodes = ["n1", "n2", "n3"].map(
     (name): Node => ({
@@ -132,13 +140,17 @@ export async function runMirror(mirror: Partial<Mirror>, fields: object, options
       },
       state: async () => (node.isUp ? "running" : "gone"),
       deleteData: async () => empty(node),
-      wipe: async () => empty(node),
+      wipe: async () => (mirror.hasNoFiles ? 0 : empty(node)),
       setVersion: (version) => void (nextVersion = version),
       startedVersion: () => node.version,
     };
   };
   const system = (time: Time): Partial<System> => ({
     targets: nodes.map((node) => createTarget(node, time)),
+    remove: async (name) => void empty(find(name)),
+    async add(name) {
+      if (repairMs !== null) time.after(repairMs, () => repair(find(name)));
+    },
     actions: {
       compact: { run: async () => "compacted", undo: async () => "resumed" },
       replace: {
@@ -200,6 +212,7 @@ export async function runMirror(mirror: Partial<Mirror>, fields: object, options
     {
       fields: { failover: "100ms", edgeCases: [], scans: false, ...fields },
       system,
+      trials,
       health: { isResponding: async (node) => mirror.isResponding?.(node) ?? true },
     },
   );
