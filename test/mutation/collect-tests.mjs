@@ -9,10 +9,14 @@ export const { chai, expect, vi } = await import(import.meta.resolve("vitest"));
 
 export const tests = [];
 
-/** Calls `load`, and marks the tests that it declares as those of the file. */
+const hooks = [];
+export const beforeAll = (hook) => void hooks.push(hook);
+
+/** Calls `load` and the hooks that it declares, and marks its tests as those of the file. */
 export async function collect(file, load) {
   const first = tests.length;
   await load();
+  for (const hook of hooks.splice(0)) await hook();
   for (const one of tests.slice(first)) one.file = file;
 }
 

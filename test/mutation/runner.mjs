@@ -4,19 +4,18 @@
  * again only for a mutant in code that runs while they load, such as a table.
  */
 
-import { mkdirSync, rmSync } from "node:fs";
-import { resolve } from "node:path";
+import { cpSync, mkdirSync, rmSync } from "node:fs";
+import { dirname, resolve } from "node:path";
 import { pathToFileURL } from "node:url";
 import { build } from "esbuild";
 
-/** They use no process and no hook. The quickest come first. */
+/** The tests of the checkers and the cells. They use no process. The quickest come first. */
 const TEST_FILES = [
   "checker/history/outcome",
   "checker/run/lost-writes",
   "diagnosis/scorecard",
   "diagnosis/trial-cells",
   "diagnosis/trial-table",
-  "rerun/reruns",
   "checker/run/tested",
   "checker/run/rules",
   "checker/run/proofs",
@@ -30,16 +29,38 @@ const TEST_FILES = [
   "check/limits",
   "checker/judge",
   "gate/test-result",
-  "gate/gate-model",
   "run/trial-evidence",
   "checker/budgets",
 ];
 
+const GATE_TESTS = [
+  "gate/test-result",
+  "gate/evidence",
+  "gate/conclusion",
+  "gate/policy",
+  "gate/with-reruns",
+  "gate/gate-model",
+];
+const SWEEP_TESTS = ["sweep/policy", "sweep/recommendation", "sweep/sweep-model"];
+const RERUN_TESTS = [
+  "rerun/policy",
+  "rerun/confirm",
+  "gate/with-reruns",
+  "rerun/reruns",
+  "rerun/shrink-walks",
+];
+
 /**
- * The code that waits and probes is tested by whole runs against simulated stores. Those are slow,
- * so the mutants of each such file get only its nearest tests, and other mutants get none of them.
+ * The policies are tested by whole searches, and the code that waits and probes by whole runs against
+ * simulated stores. Those are slow, so the mutants of each of these folders and files get only its
+ * nearest tests, and other mutants get none of them.
  */
-const SIMULATIONS = {
+const NEAREST_TESTS = {
+  "src/gate/": GATE_TESTS,
+  "src/sweep/": SWEEP_TESTS,
+  "src/rerun/": RERUN_TESTS,
+  "src/search/policy.ts": [...GATE_TESTS, ...SWEEP_TESTS, "rerun/reruns"],
+  "src/diagnosis/signature.ts": ["diagnosis/signature", "rerun/reruns"],
   "src/run/serving.ts": [
     "run/serving",
     "run/recovery-stages",
@@ -74,7 +95,13 @@ const SIMULATIONS = {
 };
 
 const listTestFiles = (mutatedFile) =>
-  Object.entries(SIMULATIONS).find(([file]) => mutatedFile.endsWith(file))?.[1] ?? TEST_FILES;
+  Object.entries(NEAREST_TESTS).find(([path]) => mutatedFile.includes(path))?.[1] ?? TEST_FILES;
+
+/**
+ * This file remembers its results. They would hide its mutants and their coverage, and those of a
+ * mutant would fail later tests. So each of its mutants gets new modules, and all of its tests.
+ */
+const WITH_CACHE = "src/rerun/fisher.ts";
 
 const BUNDLE = "dist/test/mutation/tests.mjs";
 /** The folders of the simulated runs. Stryker removes its copy of the project, and this with it. */
@@ -82,7 +109,7 @@ const RUNS = "dist/test/mutation/runs";
 
 /** Each file is imported on its own, so that its tests can be told from those of the others. */
 async function bundleTests() {
-  const all = new Set([...TEST_FILES, ...Object.values(SIMULATIONS).flat()]);
+  const all = new Set([...TEST_FILES, ...Object.values(NEAREST_TESTS).flat()]);
   const files = [...all].filter((file) => new RegExp(process.env.TESTS ?? "").test(file));
   const lines = [
     'import "./test/support/seed-fast-check.ts";',
@@ -105,6 +132,8 @@ async function bundleTests() {
 
 /** Node.js evaluates the bundle anew for each `version`. */
 async function loadTests(version) {
+  // What a file of tests writes while it loads must outlast its tests.
+  process.env.FOLDER_OF_TESTS = resolve(dirname(BUNDLE));
   const { tests } = await import(`${pathToFileURL(BUNDLE).href}?${version}`);
   return tests;
 }
@@ -115,6 +144,7 @@ const stryker = (globalThis.__stryker__ ??= {});
 async function runTest({ id, name, body }) {
   rmSync(RUNS, { recursive: true, force: true });
   mkdirSync(RUNS);
+  process.env.FOLDER_OF_TESTS = resolve(RUNS);
 
   const beganMs = performance.now();
   const outcome = await Promise.resolve()
@@ -141,7 +171,8 @@ class BundledRunner {
   async init() {
     // With a share of the rounds, the long tests run too.
     process.env.ROUNDS ??= "0.05";
-    process.env.FOLDER_OF_TESTS = resolve(RUNS);
+    // Stryker's copy is not built, and the page of a sweep needs this file.
+    cpSync("src/report/style.css", "dist/src/report/style.css");
     await bundleTests();
     this.#tests = await loadTests("original");
   }
@@ -159,15 +190,16 @@ class BundledRunner {
   async mutantRun({ activeMutant, mutantActivation, testFilter, hitLimit }) {
     // A mutant that is reached more often than `hitLimit` throws, which ends an endless loop.
     Object.assign(stryker, { activeMutant: activeMutant.id, hitCount: 0, hitLimit });
+    const hasCache = activeMutant.fileName.endsWith(WITH_CACHE);
     let tests = this.#tests;
     try {
-      if (mutantActivation === "static") tests = await loadTests(activeMutant.id);
+      if (mutantActivation === "static" || hasCache) tests = await loadTests(activeMutant.id);
     } catch (error) {
       return { status: "killed", killedBy: [], failureMessage: String(error), nrOfTests: 0 };
     }
     const covering = listTestFiles(activeMutant.fileName)
       .flatMap((file) => tests.filter((test) => test.file === file))
-      .filter(({ id }) => testFilter?.includes(id) ?? true);
+      .filter(({ id }) => hasCache || (testFilter?.includes(id) ?? true));
 
     for (const [i, test] of covering.entries()) {
       const { status, failureMessage } = await runTest(test);

@@ -2,9 +2,12 @@
 
 import { readFileSync } from "node:fs";
 
-/** Functions and fields that only put a verdict into words, or choose the number of clusters. */
+/** Functions and fields that only put a verdict into words. */
 const UNDECISIVE =
-  /^(?:(?:describe|name(?!Column)|quote)[A-Z].*|describe|what|because|summarizeReasons|joinSentences|listProperties|reportObservations|keepGrowing|watchMachine)$/;
+  /^(?:(?:describe|name|quote)[A-Z].*|describe|what|because|summarizeReasons|joinSentences|listProperties|reportObservations)$/;
+
+/** These have such a name, but their results decide. */
+const DECISIVE = /^(?:nameColumn.*|nameSignature|nameRerunShare|describe(?:Shares|Scope|Defect))$/;
 
 /** These files mostly act. Only the listed functions record evidence, or judge it. */
 const EVIDENCE = {
@@ -32,7 +35,8 @@ function hasEvidence(path, names) {
 }
 
 function shouldIgnore(path) {
-  if (UNDECISIVE.test(nameOf(path)) || path.isTemplateLiteral()) return "It decides nothing.";
+  const isUndecisive = UNDECISIVE.test(nameOf(path)) && !DECISIVE.test(nameOf(path));
+  if (isUndecisive || path.isTemplateLiteral()) return "It decides nothing.";
 
   const file = Object.keys(EVIDENCE).find((one) => path.hub.file.opts.filename.endsWith(one));
   return file !== undefined && !hasEvidence(path, EVIDENCE[file]) ? "It only acts." : undefined;
