@@ -197,9 +197,10 @@ function formatResult(ended: EndedReruns, regression: string | null): string {
   const hasComparison = titles !== "" && (stage === "confirming" || !isShown);
   const uncounted = tally.all - tally.counted;
   const prefix = uncounted > 0 ? `${formatCount(uncounted, "rerun")}; the first: ` : "";
+  const isLeftOutShown = leftOut !== null && !isShown && !isFixed(ended);
   const fields = [
     ...field(isShown ? "remains" : absence, hasComparison ? describeTally(ended) : null),
-    ...field("left out", leftOut && !isShown && !isFixed(ended) ? prefix + leftOut : null),
+    ...field("left out", isLeftOutShown ? prefix + leftOut.split("\n")[0] : null),
     ...field("what now", describeNextStep(ended)),
     ...field("keep it", regression && `Add the test in ${regression} to your suite.`),
   ];
@@ -218,7 +219,8 @@ function describeNextStep(ended: EndedReruns): string {
       : `The fix of ${defect.name} is confirmed, but the reruns have failed in another way.`;
   }
   if (confirmation?.obstacle) return explainObstacle(confirmation.obstacle, ended);
-  if (tally.counted === 0 && ended.leftOut !== null) {
+  // Without a baseline, the advice to change the store would come too early.
+  if (baseline !== null && tally.counted === 0 && ended.leftOut !== null) {
     return "No rerun has counted, so this confirms no fix. Remove the cause, and run the same line.";
   }
   if (lacking !== null) {
@@ -227,12 +229,12 @@ function describeNextStep(ended: EndedReruns): string {
 
   if (baseline?.isComplete) return "Fix it, and run the same line.";
   if (baseline !== null) {
-    return "Fix it, and run the same line. Before a fix, it goes on measuring, which makes the confirmation shorter.";
+    return "Fix it, and run the same line. If you first run it again unchanged, it measures more, and the confirmation gets shorter.";
   }
   if (isShown && !isFinished) {
     return "Run the same line again before you change the store. It goes on from here, and measures how often this fails.";
   }
-  return "This confirms no fix, because no failure was measured before. Run this line on the code that has the defect. If this is that code, the same line goes on trying, and kvtest ci may find a story that fails more often.";
+  return "This confirms no fix, because it was not measured how often the defect showed before. Run this line on the code that has the defect. If this is that code, the same line goes on trying, and kvtest ci may find a story that fails more often.";
 }
 
 function explainObstacle(obstacle: Obstacle, ended: EndedReruns): string {

@@ -267,7 +267,8 @@ function tellDefects(
     failures.some((one) => one.signature === signature),
   );
   const isChanged = measured !== null && measured.version.id !== version.id;
-  const earlier = [first, ...listClusters(measured?.version.id ?? version.id)];
+  const lastHit = log.reruns.findLast((rerun) => shows(shape, rerun));
+  const earlier = [first, ...listClusters(measured?.version.id ?? lastHit?.version)];
   const defect: Defect = {
     name: signature,
     ...tellDefect(signature, isShown && isChanged && hasOwnStory ? own : earlier),
