@@ -268,17 +268,21 @@ longTest("a failure is one story with one page, and a pass fits in twelve lines"
   const run = async (settings: string, time: string) => {
     const dir = project(`run: { simulate: true, nodes: 3, nemesis: partition, ${settings} }`);
     const { exitCode, stdout } = await kvtestHere(
-      ["ci", "--quiet", "--seed", "1", "--for", time],
+      ["ci", "--quiet", "--fail-fast", "--seed", "1", "--for", time],
       dir,
     );
     const folders = readdirSync(join(dir, "runs")).filter((name) => /^\d/.test(name));
     expect([folders.length, stdout.match(/\.html$/gm)!.length], stdout).toEqual([1, 1]);
-    return { exitCode, stdout, lines: stdout.trimEnd().split("\n").length };
+    return { dir, exitCode, stdout, lines: stdout.trimEnd().split("\n").length };
   };
 
   const failed = await run("mode: raft, trials: usual, set: bug=raft-no-read-index", "5m");
-  expect(failed.stdout).toMatch(/^FAIL [^]*A violation shows in \d+ of \d+ reruns[^]*reproduce /);
+  expect(failed.stdout).toMatch(/^FAIL [^]*defect +wrong-answers[^]*reproduce /);
   expect([failed.exitCode, failed.lines <= 20], failed.stdout).toEqual([1, true]);
+
+  const like = ["run", "--quiet", "--for", "5m", "--like", "runs/latest"];
+  const measured = await kvtestHere(like, failed.dir);
+  expect(measured.stdout).toMatch(/It shows in \d+ of \d+ reruns\. [^]*reproduce /);
 
   const passed = await run("mode: raft, trials: usual", "0");
   expect([passed.exitCode, passed.lines <= 12], passed.stdout).toEqual([0, true]);
