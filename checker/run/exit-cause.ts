@@ -156,7 +156,7 @@ const SUDDEN_SIGNAL = /SIG(?:SEGV|BUS|ILL|FPE|KILL)|exit code 13[25679]/;
 
 /**
  * What is the same for all exits with the same cause: the form of the error or of the last new line,
- * and otherwise the exit status. Two bugs that print the same error are not told apart.
+ * and otherwise the exit status. Two bugs that print the same error count as one.
  */
 export function identifyCause(exit: LoggedExit): string {
   const { kind, why } = readCause(exit);

@@ -32,7 +32,7 @@ const isConstant = (word: string): boolean =>
 
 /**
  * The form of a line: its words, without numbers, times, addresses, paths, names of threads and quoted
- * data. A key that has no digit and no quotes cannot be told from a word, and stays.
+ * data. A key that has no digit and no quotes looks like a word, and stays.
  *
  * @example
  * findForm('12:01:07 n2: no entry 17 for key "a" in /data/n2/log'); // "no entry for key in"

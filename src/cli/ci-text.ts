@@ -118,12 +118,13 @@ export function formatSuiteNotes(
   isVerbose = false,
 ): readonly string[] {
   const outlines = results.flatMap(({ attempts }) => attempts.at(-1)?.outline ?? []);
-  const byReason = new Map<string, string[]>();
   const passed = results
     .flatMap(({ attempts }) => attempts.slice(-1))
     .filter(({ verdict }) => verdict === "valid");
   const unreached = passed.flatMap(({ outline }) => listUnreached(outline?.reached ?? null));
   const all: Outline["untested"] = [...unreached, ...outlines.flatMap(({ untested }) => untested)];
+
+  const byReason = new Map<string, string[]>();
   for (const { what, why } of all) {
     for (const item of what) addTo(byReason, why, item);
   }
@@ -131,6 +132,7 @@ export function formatSuiteNotes(
     ...all.find((one) => one.why === why)!,
     what: [...new Set(what)],
   }));
+
   const scope =
     untested.length > 0 && outlines.length > 1 ? ["  In at least one of the tests:"] : [];
   const [only] = results;

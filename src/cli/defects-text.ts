@@ -23,7 +23,7 @@ export function formatDefects(
     return ["", ...indent(formatStory(only)), ...shared, ...formatFields(only)];
   }
 
-  const told = defects
+  const stories = defects
     .slice(0, STORIES_MAX)
     .flatMap((defect, place) => [
       "",
@@ -37,7 +37,7 @@ export function formatDefects(
         `${formatHeading(defect, place)} (${describeCount(defect)}): ${escapeInvisible(defect.command)}`,
     )
     .slice(STORIES_MAX);
-  return [...told, ...(listed.length > 0 ? ["", ...listed] : []), "", ...shared];
+  return [...stories, ...(listed.length > 0 ? ["", ...listed] : []), "", ...shared];
 }
 
 const formatHeading = ({ title }: Defect, place: number): string =>

@@ -30,7 +30,7 @@ import { formatLikeCommand } from "../harness/run-test.js";
 import { findTimeLeft } from "../search/policy.js";
 import { listClusterRecords, type RunSummary, type SearchRecord } from "../search/records.js";
 import { runSearch } from "../search/search.js";
-import { type JudgedCluster, tellDefect } from "../search/stories.js";
+import { explainDefect, type JudgedCluster } from "../search/stories.js";
 import { summarizeRun, toJudgedCluster } from "../search/summary.js";
 import { limitJobs, withRunner } from "../search/workers.js";
 import { describeMeasured, estimateTime } from "./confirm.js";
@@ -170,7 +170,7 @@ export async function rerunDefect(options: RerunOptions): Promise<EndedReruns> {
   const own = listOwnReruns(state.log, state.version);
   return {
     ...describeProgress(state),
-    ...tellDefects(state, found, (run) => formatCommand(resolved, run)),
+    ...explainDefects(state, found, (run) => formatCommand(resolved, run)),
     target,
     state,
     dir: file.dir,
@@ -244,7 +244,7 @@ function describeProgress(state: DefectState): Omit<RerunProgress, "leftMs"> {
   return { verdict, tally, foundParts: shape.found.length, lacking };
 }
 
-function tellDefects(
+function explainDefects(
   state: DefectState,
   found: RunSummary,
   formatLike: (dir: string) => string,
@@ -271,7 +271,7 @@ function tellDefects(
   const earlier = [first, ...listClusters(measured?.version.id ?? lastHit?.version)];
   const defect: Defect = {
     name: signature,
-    ...tellDefect(signature, isShown && isChanged && hasOwnStory ? own : earlier),
+    ...explainDefect(signature, isShown && isChanged && hasOwnStory ? own : earlier),
     count: countTrials(found.findings, signature),
     trials: found.trials,
     command: addConfirmationTime(formatOwnCommand(first, signature), baseline),
@@ -286,7 +286,7 @@ function tellDefects(
       failures.some((failure) => failure.signature === name);
     return {
       name,
-      ...tellDefect(name, own),
+      ...explainDefect(name, own),
       count: countTrials(found.findings, name),
       trials: found.trials,
       command: formatOwnCommand(isOf(first) ? first : kept.find(isOf)!, name),

@@ -81,7 +81,7 @@ export async function awaitEarlierRepairs(run: Run, trial: Trial): Promise<void>
 export const needsQuiet = (run: Run): boolean =>
   run.changes.emptied.size > 0 && findDump(run) !== undefined;
 
-/** The operations of a user's own workload need not show in a dump. */
+/** What a workload does through its own methods of the client need not show in a dump. */
 const findDump = ({ clients, workload }: Run) =>
   workload.methods === undefined ? clients.dump : undefined;
 

@@ -27,8 +27,8 @@ export interface JudgedCluster {
 export const measureStory = ({ steps, conclusion }: ShortText): number =>
   steps.length + conclusion.length;
 
-/** Tells the shortest story that has this signature, which at least one of the clusters must have. */
-export function tellDefect(
+/** Gives the shortest story that has this signature, which at least one of the clusters must have. */
+export function explainDefect(
   signature: string,
   clusters: readonly JudgedCluster[],
 ): Pick<Defect, "title" | "story" | "dir"> {

@@ -24,7 +24,7 @@ import { joinWorkloads } from "../diagnosis/scorecard.js";
 import { sortByHarm } from "../diagnosis/signature.js";
 import type { FinishedRun } from "../run/result.js";
 import type { ClusterRecord, RunSummary } from "./records.js";
-import { type JudgedCluster, tellDefect } from "./stories.js";
+import { explainDefect, type JudgedCluster } from "./stories.js";
 
 export function summarizeRun(run: FinishedRun): RunSummary {
   const { dir, config, verdict, violations } = run;
@@ -174,7 +174,7 @@ function findDefects(
     const baseline = measured?.baseline ?? null;
     const defect: Defect = {
       name,
-      ...tellDefect(name, judged.map(toJudgedCluster)),
+      ...explainDefect(name, judged.map(toJudgedCluster)),
       count: sumBy(failed, ({ findings }) => countTrials(findings, name)),
       trials: sumBy(listSummaries(all), ({ trials }) => trials),
       command: addConfirmationTime(formatDefectCommand(run.command, name, place), baseline),

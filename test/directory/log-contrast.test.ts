@@ -5,7 +5,7 @@ import { join } from "node:path";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { listLogForms } from "../../src/directory/log-contrast.js";
-import { type JudgedCluster, tellDefect } from "../../src/search/stories.js";
+import { explainDefect, type JudgedCluster } from "../../src/search/stories.js";
 import { freshDir } from "../cli/kvtest.js";
 import { rounds } from "../support/rounds.js";
 
@@ -30,7 +30,7 @@ const toCluster = (logs: Record<string, readonly string[]>, signature?: string):
 });
 
 const listHints = (clusters: readonly JudgedCluster[]): readonly string[] =>
-  tellDefect("hang", clusters).story.slice(2, -1);
+  explainDefect("hang", clusters).story.slice(2, -1);
 
 test("a line that differs only in its figures and its node is found, with its file and line", () => {
   const failed = [

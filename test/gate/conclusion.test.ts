@@ -68,7 +68,7 @@ test("a fault that the definition names, and that was not tested, prevents a pas
   expect(conclude([...PASSED, recordRun(1, "invalid")], scope).status).toBe("invalid");
 });
 
-test("a failure is told by the clusters that have failed, in the order of their starts", () => {
+test("a failure is described by the clusters that have failed, in the order of their starts", () => {
   expect(conclude([...PASSED, recordRun(2, "invalid"), recordRun(1, "invalid")])).toEqual({
     status: "invalid",
     because: "Cluster 1 is invalid. Cluster 2 is invalid.",

@@ -249,20 +249,17 @@ longTest("a store that stalls in its first requests for half a minute passes", a
   expect(status, because).toBe("valid");
 });
 
-longTest(
-  "hangs are told as one if the same requests fail in the same way, at any node",
-  async () => {
-    const name = async (kind: string, at: string, isSilent = false) => {
-      const fails = (moment: Moment): boolean => moment.kind === kind && moment.node === at;
-      return (await testStore(fails, { isSilent })).variants.join();
-    };
-    const first = await name("read", "n2");
+longTest("hangs count as one if the same requests fail in the same way, at any node", async () => {
+  const name = async (kind: string, at: string, isSilent = false) => {
+    const fails = (moment: Moment): boolean => moment.kind === kind && moment.node === at;
+    return (await testStore(fails, { isSilent })).variants.join();
+  };
+  const first = await name("read", "n2");
 
-    expect(await name("read", "n3")).toBe(first);
-    expect(await name("write", "n2")).not.toBe(first);
-    expect(await name("read", "n2", true)).not.toBe(first);
-  },
-);
+  expect(await name("read", "n3")).toBe(first);
+  expect(await name("write", "n2")).not.toBe(first);
+  expect(await name("read", "n2", true)).not.toBe(first);
+});
 
 longTest("a cluster that does not recover is restarted, and then read back", async () => {
   const untilRestart = ({ isRestarted }: Moment): boolean => !isRestarted;
