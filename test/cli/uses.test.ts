@@ -51,7 +51,10 @@ describe("of a valid and an invalid run", () => {
     const index = readFileSync(join(dir, "runs/index.html"), "utf8");
     expect(exitCode).toBe(0);
     expect(new Set(index.match(/href="[^"]+\/report\.html"/g)).size).toBe(2);
-    await expectOutput("report-list", stdout);
+
+    // A run that begins in the same second as another has a longer name, so its line is cut earlier.
+    const lines = hideDates(stdout).split("\n");
+    await expectOutput("report-list", lines.map((line) => line.slice(0, 80)).join("\n"));
   });
 });
 
