@@ -54,7 +54,7 @@ describe("of a valid and an invalid run", () => {
 
     // A run that begins in the same second as another has a longer name, so its line is cut earlier.
     const lines = hideDates(stdout).split("\n");
-    await expectOutput("report-list", lines.map((line) => line.slice(0, 80)).join("\n"));
+    await expectOutput("report-list", lines.map((line) => line.slice(0, 80).trimEnd()).join("\n"));
   });
 });
 
