@@ -578,22 +578,36 @@ function listTrialEnds(history: History, checker: CheckerName): readonly number[
  * finds none. `isSettled` says that the history ends with a read-back of replicas at rest.
  * Otherwise the checkers that rely on final reads are left out.
  */
-export function findEarlyViolation(
+export const findEarlyViolation = (
   history: History,
   options: JudgeOptions,
   isSettled: boolean,
-): CheckResult | null {
+): CheckResult | null => judgeBeginning(history, options, isSettled).proven[0] ?? null;
+
+export interface EarlyVerdict {
+  /** What the checkers would say if the run ended here. */
+  readonly verdict: RunVerdict;
+  /** Those of its invalid results that stay invalid, whatever follows. */
+  readonly proven: readonly CheckResult[];
+}
+
+/** Like `findEarlyViolation`, with all violations. */
+export function judgeBeginning(
+  history: History,
+  options: JudgeOptions,
+  isSettled: boolean,
+): EarlyVerdict {
   const hasFinalReads = isSettled && readRunRecord(history)?.readsBack === true;
   const expectedChecks = options.expectedChecks.filter(
     (checkName) => checkName !== "available" && (hasFinalReads || !needsFinalReads(checkName)),
   );
-  const judged = judgeHistory(history, narrowOptions(options, expectedChecks));
+  const verdict = judgeHistory(history, narrowOptions(options, expectedChecks));
 
-  const isFinding = ({ checker, status }: CheckResult): boolean =>
+  const isProven = ({ checker, status }: CheckResult): boolean =>
     status === "invalid" &&
-    judged.expectedChecks.includes(checker) &&
+    verdict.expectedChecks.includes(checker) &&
     (checker === "logs" || expectedChecks.some((checkName) => checkName === checker));
-  return judged.verdicts.find(isFinding) ?? null;
+  return { verdict, proven: verdict.verdicts.filter(isProven) };
 }
 
 /**

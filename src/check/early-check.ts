@@ -1,12 +1,15 @@
 /**
- * Checks the history while the run goes on, to announce the first violation and for `--fail-fast`.
+ * Checks the history while the run goes on: to announce the first violation, for `--fail-fast`, and
+ * to end a rerun that has shown its defect.
  */
 
 import { readFileSync } from "node:fs";
 import type { History } from "../../checker/history/operation.js";
 import { readHistory } from "../../checker/history/reader.js";
-import { findEarlyViolation, type JudgeOptions } from "../../checker/judge.js";
+import { type EarlyVerdict, type JudgeOptions, judgeBeginning } from "../../checker/judge.js";
 import type { CheckResult } from "../../checker/verdict.js";
+import { nameSignature } from "../diagnosis/signature.js";
+import { listSymptoms } from "../diagnosis/symptoms.js";
 import type { HistoryWriter } from "../directory/history-writer.js";
 
 export interface EarlyCheckOptions {
@@ -15,6 +18,10 @@ export interface EarlyCheckOptions {
   readonly judging: JudgeOptions;
   /** Called at most once. */
   readonly onViolation: (verdict: CheckResult) => void;
+  /** The signature of a defect. The checks go on after other violations until this one has shown. */
+  readonly sought?: string;
+  /** Called at most once, when it has. */
+  readonly onSought: () => void;
 }
 
 /**
@@ -28,19 +35,44 @@ export function createEarlyCheck({
   history,
   judging,
   onViolation,
+  sought,
+  onSought,
 }: EarlyCheckOptions): (growth: number, isSettled: boolean) => boolean {
   let checkedEvents = 0;
   let isFound = false;
+  let isSeeking = sought !== undefined;
   return (growth: number, isSettled: boolean): boolean => {
-    if (isFound || history.events <= growth * checkedEvents) return isFound;
+    if ((isFound && !isSeeking) || history.events <= growth * checkedEvents) return isFound;
 
     checkedEvents = history.events;
     const soFar = readSoFar(file, history);
-    const violation = soFar && findEarlyViolation(soFar, judging, isSettled);
-    isFound = violation !== null;
-    if (violation !== null) onViolation(violation);
+    if (soFar === null) return isFound;
+
+    const early = judgeBeginning(soFar, judging, isSettled);
+    const [violation] = early.proven;
+    if (violation !== undefined && !isFound) {
+      isFound = true;
+      onViolation(violation);
+    }
+    if (isSeeking && listProvenSignatures(soFar, early).includes(sought!)) {
+      isSeeking = false;
+      onSought();
+    }
     return isFound;
   };
+}
+
+/** The signatures of the symptoms that no later event can take back. A crash is one of them. */
+function listProvenSignatures(history: History, { verdict, proven }: EarlyVerdict): string[] {
+  if (verdict.status !== "invalid") return [];
+
+  return listSymptoms({ history, verdict })
+    .filter(({ isRequired }) => isRequired)
+    .filter(
+      ({ checker, pattern }) =>
+        pattern === "crash" || proven.some((one) => one.checker === checker),
+    )
+    .map(nameSignature);
 }
 
 /** Reads the history of a run that goes on. Returns null if the file is not complete. */

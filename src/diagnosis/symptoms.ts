@@ -80,11 +80,13 @@ export interface Evidence extends Recording {
   readonly verdict: RunVerdict;
 }
 
+type Judged = Pick<Evidence, "history" | "verdict">;
+
 /**
  * Lists the symptoms of a run. Every refuted expectation has one. Stale reads, lost writes and
  * diverged replicas are listed even if the test allows them.
  */
-export function listSymptoms(evidence: Evidence): readonly Symptom[] {
+export function listSymptoms(evidence: Judged): readonly Symptom[] {
   const { history, verdict } = evidence;
   const refuted = verdict.verdicts.filter(({ status }) => status === "invalid");
   const isRefuted = (checker: CheckerName): boolean =>
@@ -262,7 +264,7 @@ interface Loss extends Occurrence {
  * The writes that were missing when the keys were read back. Each loss is shown with a read that
  * missed the write.
  */
-function listLosses(misses: readonly Miss[], { history, verdict }: Evidence): readonly Loss[] {
+function listLosses(misses: readonly Miss[], { history, verdict }: Judged): readonly Loss[] {
   const byKey = new Map<string | null, Miss[]>();
   for (const miss of misses) addTo(byKey, miss.read.key, miss);
 

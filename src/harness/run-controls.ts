@@ -8,7 +8,14 @@ import type { RunOptions } from "../run/run-options.js";
 export interface RunControls
   extends Pick<
     RunOptions,
-    "id" | "failFast" | "measured" | "isAdditional" | "messages" | "suite" | "earlierCommands"
+    | "id"
+    | "failFast"
+    | "sought"
+    | "measured"
+    | "isAdditional"
+    | "messages"
+    | "suite"
+    | "earlierCommands"
   > {
   /** The directory that gets the run directory. Default: "runs". */
   readonly out?: string;

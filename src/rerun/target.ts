@@ -101,7 +101,8 @@ export function createTarget(
     buildTrials,
     buildTest(kind, number) {
       const trials = kind === "power" ? range(shape.turns).map(powerWalk!) : series;
-      return buildTest(resolved, trials, number);
+      const { resolved: built, controls } = buildTest(resolved, trials, number);
+      return { resolved: built, controls: { ...controls, sought: signature } };
     },
   };
 }

@@ -146,7 +146,11 @@ async function readKeys(
       ),
       parameters,
     );
-    if (isDecisive && again !== undefined) await runReads(run, again);
+    if (!isDecisive || again === undefined) return;
+
+    await runReads(run, again);
+    // If that violation is all that the run is for, the check ends the wait.
+    workBetweenTrials(run, () => run.hasViolation?.());
   });
   return { isRead: isRead ?? (await readEach()), isSettled };
 }

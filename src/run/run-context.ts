@@ -47,6 +47,8 @@ export interface RunInput extends Omit<ResolvedTest, "loaded">, StartedDatabase 
    * is long.
    */
   readonly refuted?: AbortController;
+  /** Whether the defect that a rerun looks for has shown. The last read-back is then left out. */
+  readonly hasShownSought?: () => boolean;
   /** The failover that an earlier cluster of the same database has shown, if there was one. */
   readonly failover?: Failover;
   /** Likewise, its rate and whether it has a leader. */

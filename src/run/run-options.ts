@@ -27,6 +27,8 @@ export interface RunOptions {
   readonly allowUntested: boolean;
   /** End the trials at the first detected violation. The final phase follows as usual. */
   readonly failFast?: boolean;
+  /** The run ends as soon as the defect with this signature has shown, without its final phase. */
+  readonly sought?: string;
   /** What earlier clusters of the same database have shown. Default: nothing. */
   readonly measured?: Measurements;
   /** Set for the later clusters of a test, which get a report only if they have found something. */

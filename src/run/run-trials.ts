@@ -89,7 +89,7 @@ export async function runTrials(input: RunInput, measure = measureBaseline): Pro
       await (run.pickTrial ? runPickedTrials(run, run.pickTrial) : runEachTrial(run));
       // A hang may also begin in the last read-back.
       await restartIfStuck(run, () => restartAll(run));
-      if (!signal.aborted) await readBackAll(run);
+      if (!signal.aborted && run.hasShownSought?.() !== true) await readBackAll(run);
       await restartIfStuck(run, () => restartAll(run));
     }
     history.record("end", { interrupted: input.signal.aborted });

@@ -202,7 +202,7 @@ async function record(
   options: RunOptions,
 ): Promise<readonly RecordedMessage[]> {
   const { dir, config, cluster, data, log, activity } = recording;
-  const { observer, signal, failFast = false } = options;
+  const { observer, signal, failFast = false, sought } = options;
   const { time } = cluster;
   const refuted = new AbortController();
   const unwritable = new AbortController();
@@ -235,6 +235,7 @@ async function record(
   });
   if (log !== undefined) history.listen((event) => logEvent(event, log));
 
+  let hasShownSought = false;
   const check = createEarlyCheck({
     file,
     history,
@@ -243,6 +244,19 @@ async function record(
       capture.keepRecent();
       announce(because);
     },
+    sought,
+    onSought() {
+      hasShownSought = true;
+      refuted.abort();
+    },
+  });
+
+  // A crash or a forbidden line is proven at once. The check waits until every listener has the event.
+  let cancelProof = (): void => undefined;
+  history.listen(({ f }) => {
+    if (sought === undefined || (f !== "exit" && f !== "logged")) return;
+    cancelProof();
+    cancelProof = time.after(0, () => check(1, false));
   });
 
   // A check holds up the clients and so adds to their latency. So the history is checked during a
@@ -298,13 +312,15 @@ async function record(
       signal,
       endTrials: AbortSignal.any([refuted.signal, unwritable.signal]),
       refuted,
+      hasShownSought: () => hasShownSought,
       failover: options.measured?.failover,
       known: options.measured?.baseline,
       hasDiverged: options.measured?.hasDiverged,
       onTrials: (trials) => saveTrials(dir, trials, observer),
       hasViolation: () => failedEdgeCases.length > 0 || check(1, false),
       readHistory: () => readSoFar(file, history),
-      onReadBack: (isSettled) => check(failFast ? 1 : GROWTH.betweenTrials, isSettled),
+      onReadBack: (isSettled) =>
+        check(failFast || sought !== undefined ? 1 : GROWTH.betweenTrials, isSettled),
     });
     await (cluster.drive?.(running) ?? running).finally(() => {
       cancelCheck();
@@ -322,6 +338,7 @@ async function record(
     return messages;
   } finally {
     recordingRuns--;
+    cancelProof();
     history.close();
   }
 }

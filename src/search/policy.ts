@@ -47,7 +47,10 @@ export interface Job {
 /** A test, and how its cluster is run. */
 export interface ClusterTest {
   readonly resolved: ResolvedTest;
-  readonly controls?: Pick<RunControls, "command" | "failFast" | "measured" | "messages">;
+  readonly controls?: Pick<
+    RunControls,
+    "command" | "failFast" | "sought" | "measured" | "messages"
+  >;
 }
 
 /** A cluster that starts, works or ends. */
@@ -63,6 +66,8 @@ export interface ClusterState {
   readonly isStarting: boolean;
   /** Whether it only waits for the database. */
   readonly isParked: boolean;
+  /** If it is parked: the signature of the defect that its wait proves if it is in vain. */
+  readonly suspected?: string;
   /** Whether another cluster has taken its place meanwhile. */
   readonly hasNoPlace: boolean;
 }
@@ -103,13 +108,18 @@ export const countProgress = (
   trials: listTrialRecords(state.records).length,
   clusters: state.others.length,
   parked: state.others.filter(({ isParked }) => isParked).length,
-  defects: new Set(
-    listClusterRecords(state.records)
-      .flatMap(({ summary }) => summary?.findings ?? [])
-      .map(({ violation }) => violation.signature),
-  ).size,
+  defects: listDefects(state.records).length,
   leftMs: findTimeLeft(state, forMs),
 });
+
+/** The signatures of the defects that the records prove, each once. */
+export const listDefects = (records: readonly SearchRecord[]): readonly string[] => [
+  ...new Set(
+    listClusterRecords(records)
+      .flatMap(({ summary }) => summary?.findings ?? [])
+      .map(({ violation }) => violation.signature),
+  ),
+];
 
 /** The time until the search has run for `forMs`. It is 0 from then on. */
 export const findTimeLeft = ({ elapsedMs }: SearchState, forMs: number): number =>

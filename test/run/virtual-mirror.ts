@@ -10,7 +10,7 @@ import type { Time } from "../../nemesis/time.js";
 import type { Trial } from "../../src/core/trial.js";
 import type { GivenOptions } from "../../src/option.js";
 import { readRecordedHistory } from "../directory/recorded-history.js";
-import { runService } from "./virtual-service.js";
+import { type Circumstances, runService } from "./virtual-service.js";
 
 export interface Mirror {
   /** The only node that answers reads. Default: all do. */
@@ -69,6 +69,7 @@ export async function runMirror(
   fields: object,
   options: GivenOptions,
   trials?: readonly Trial[],
+  circumstances: Pick<Circumstances, "sought" | "workload" | "observer"> = {},
 ) {
   const { repairMs = 0, hasDump = true, isInMemory, dropsMixed, onRemove } = mirror;
   const nodes = ["n1", "n2", "n3"].map(
@@ -210,6 +211,7 @@ export async function runMirror(
     },
     { nodes: "3", rate: "50", expect: "converges,durable", ...options },
     {
+      ...circumstances,
       fields: { failover: "100ms", edgeCases: [], scans: false, ...fields },
       system,
       trials,
@@ -218,5 +220,5 @@ export async function runMirror(
   );
   const { run = [] } = await readRecordedHistory(result.dir);
   const returns = run.flatMap(({ f, value }) => (f === "returned" ? nodeReturn.parse(value) : []));
-  return { ...result, returns, emptied: [...emptied], upgraded: [...upgraded] };
+  return { ...result, run, returns, emptied: [...emptied], upgraded: [...upgraded] };
 }

@@ -35,7 +35,7 @@ type Link = { -readonly [field in keyof LinkCounters]: LinkCounters[field] } & {
   latencyMs: number;
 };
 
-interface Circumstances {
+export interface Circumstances {
   /** No timer fires between these times, as when the event loop of kvtest stands still. */
   readonly stall?: readonly [fromMs: number, toMs: number];
   /** Default: the trials that the options ask for. */
@@ -43,6 +43,8 @@ interface Circumstances {
   /** Gives the trials as a search does. */
   readonly pickTrial?: PickTrial;
   readonly failFast?: boolean;
+  /** The signature of the defect at which the trials end. */
+  readonly sought?: string;
   readonly measured?: Measurements;
   readonly onlyMeasures?: true;
   /** A workload of the user's own. Default: the one that the options name. */
@@ -54,7 +56,7 @@ interface Circumstances {
   readonly signal?: AbortSignal;
   readonly restartNodes?: (signal: AbortSignal, time: Time) => Promise<readonly string[]>;
   /** Whether a node is up, and whether the nodes form a cluster. Default: always. */
-  readonly health?: Partial<Pick<ReachableCluster, "isResponding" | "isFormed">>;
+  readonly health?: Partial<Pick<ReachableCluster, "isResponding" | "isFormed" | "watchExits">>;
   readonly observer?: Partial<RunObserver>;
 }
 
@@ -66,6 +68,7 @@ export async function runService(
     trials,
     pickTrial,
     failFast,
+    sought,
     signal,
     measured,
     onlyMeasures,
@@ -171,6 +174,7 @@ export async function runService(
     {
       out,
       failFast,
+      sought,
       measured,
       allowUntested: false,
       command: "kvtest run",
