@@ -1,5 +1,6 @@
 /** Receives the progress of a run. */
 
+import type { Pattern } from "../../checker/pattern.js";
 import type { Baseline, Failover } from "../../checker/run/run-record.js";
 import type { ScheduleEvent } from "../../nemesis/index.js";
 import type { WaitObserver } from "./log.js";
@@ -57,8 +58,11 @@ export interface RunObserver extends ProgressObserver, WaitObserver {
    * reported once for each node and message.
    */
   clientError(node: string, message: string): void;
-  /** The run has been waiting for the database for a long time, so the machine has room for another. */
-  waiting(): void;
+  /**
+   * The run has been waiting for the database for a long time, so the machine has room for another.
+   * `suspected` is the violation that the wait proves if it is in vain.
+   */
+  waiting(suspected?: Pattern): void;
   /** How late the timers of the run have been in the last seconds, on average. */
   eventLoopLag(ms: number): void;
   /** A trial of the test's own plan has ended. */
@@ -79,7 +83,7 @@ export const completeObserver = (given: Partial<RunObserver> = {}): RunObserver 
   clientError: (node, message) => given.clientError?.(node, message),
   warning: (text) => given.warning?.(text),
   note: (text) => given.note?.(text),
-  waiting: () => given.waiting?.(),
+  waiting: (suspected) => given.waiting?.(suspected),
   waitContinues: (what, timeoutMs) => given.waitContinues?.(what, timeoutMs),
   waitEnded: (what) => given.waitEnded?.(what),
   eventLoopLag: (ms) => given.eventLoopLag?.(ms),

@@ -12,6 +12,7 @@ import {
   findTimeLeft,
   findTrialTime,
   type Job,
+  listDefects,
   type Policy,
   type SearchProgress,
   type SearchState,
@@ -43,11 +44,15 @@ export const createGatePolicy = (plan: GatePlan): Policy<SearchVerdict> => ({
     return label && createJob(label, plan, state);
   },
 
-  // Nothing that its clusters could still show would let a failed campaign pass.
-  isObsolete: (_, state) =>
-    plan.isCampaign === true &&
-    findTimeLeft(state, plan.forMs) === 0 &&
-    listClusterRecords(state.records).some(({ status }) => status === "invalid"),
+  isObsolete({ suspected }, state) {
+    if (findTimeLeft(state, plan.forMs) > 0) return false;
+
+    // Nothing that its clusters could still show would let a failed campaign pass. A gate waits only
+    // for a limit that could prove a further defect.
+    return plan.isCampaign === true
+      ? listClusterRecords(state.records).some(({ status }) => status === "invalid")
+      : suspected !== undefined && listDefects(state.records).includes(suspected);
+  },
 
   judge: (records) => judgeSearch(plan.shares, records),
 });

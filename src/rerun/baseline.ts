@@ -68,7 +68,7 @@ function measureVersion(
   version: Version,
 ): MeasuredBaseline | null {
   const own = listOwnReruns(log, version);
-  const first = own.find(({ kind }) => kind === "count");
+  const first = own.find((rerun) => rerun.kind === "count" && shows(shape, rerun));
   if (first === undefined) return null;
 
   // A rerun that another defect has cut short says nothing about this one. One that was stopped or has
@@ -77,7 +77,6 @@ function measureVersion(
     .filter((rerun) => isSameVariant(rerun, first))
     .filter((rerun) => shows(shape, rerun) || rerun.result !== "failed" || rerun.isWhole);
   const hits = counted.filter((rerun) => shows(shape, rerun));
-  if (hits.length === 0) return null;
 
   const needs = shape.listNeeds(hits);
   return {

@@ -9,6 +9,7 @@
 import { minBy, uniqWith } from "es-toolkit";
 import { toValidity, type Validity } from "../../checker/verdict.js";
 import {
+  ENOUGH_HITS,
   findBaseline,
   findOldest,
   type MeasuredBaseline,
@@ -28,6 +29,7 @@ import {
   listOwnReruns,
   looksAlike,
   type Parts,
+  type RerunKind,
   type RerunLog,
   shows,
   type Variant,
@@ -46,11 +48,16 @@ export interface DefectState {
 export interface Activity {
   /** The reruns that have begun, and have no result yet. */
   readonly running: readonly Variant[];
+  /**
+   * Those of them that only wait for the store, and show the defect if that is in vain. Its proof takes
+   * the whole limit, so they guide the choice of further reruns meanwhile. They prove nothing.
+   */
+  readonly suspects: readonly Variant[];
   /** The reruns that the cluster which asks has made. A new cluster has made none. */
   readonly made: readonly Variant[];
 }
 
-const IDLE: Activity = { running: [], made: [] };
+const IDLE: Activity = { running: [], suspects: [], made: [] };
 
 /** Once the defect has shown again, a smaller proposal is given up after so many reruns. */
 const TRIES = 3;
@@ -124,9 +131,16 @@ export function chooseRerun(state: DefectState, activity: Activity): Variant | n
 
   // A rerun that is counted must not be blamed for what another walk has left behind.
   const fits = (variant: Variant): boolean =>
-    variant.kind === "shrink" || made.every((earlier) => isSameVariant(earlier, variant));
+    variant.kind === "shrink" || made.every((earlier) => hasSameTrials(earlier, variant));
   return wanted.find(fits) ?? null;
 }
+
+/** These kinds differ only in what becomes of their results. */
+const PLAIN_KINDS: readonly RerunKind[] = ["shrink", "compare", "count"];
+
+const hasSameTrials = (a: Variant, b: Variant): boolean =>
+  isSameParts(a.parts, b.parts) &&
+  (a.kind === b.kind || [a, b].every(({ kind }) => PLAIN_KINDS.includes(kind)));
 
 /** Whether a rerun that is running can be stopped, because its result would change nothing. */
 export function isObsoleteRerun(state: DefectState, { kind, parts }: Variant): boolean {
@@ -161,9 +175,10 @@ function listForConfirmation(
 function listForBaseline(
   state: DefectState,
   own: MeasuredBaseline | null,
-  { running, made }: Activity,
+  activity: Activity,
 ): readonly Variant[] {
   const { shape, log, version } = state;
+  const { running, suspects, made } = activity;
   if (made.length >= countRerunsPerCluster(state)) return [];
 
   const reruns = listOwnReruns(log, version);
@@ -171,14 +186,16 @@ function listForBaseline(
   if (undecided >= reruns.length - undecided + UNCOUNTED_MAX) return [];
 
   const begun = [...reruns.filter(({ result }) => result !== "stopped"), ...running];
-  const counted = [...reruns, ...running].find(({ kind }) => kind === "count");
-  if (counted === undefined) return listForTestWalk(state, begun, running);
+  const wanted: readonly Variant[] =
+    own === null ? listForTestWalk(state, begun, activity) : [{ kind: "count", parts: own.parts }];
 
   // Each other variant of a confirmation runs once, so that its time is known.
   const untimed = (own === null ? [] : listRequirements(shape, own))
     .map(({ kind, parts }) => ({ kind, parts }))
     .filter((variant) => countAlike(begun, variant) === 0);
-  return own?.isComplete ? untimed : [...untimed, { kind: "count", parts: counted.parts }];
+  const hasEnoughHits = (variant: Variant): boolean =>
+    variant.kind === "count" && (own?.hits ?? 0) + countAlike(suspects, variant) >= ENOUGH_HITS;
+  return [...untimed, ...wanted.filter((variant) => !hasEnoughHits(variant))];
 }
 
 /** The reruns that a cluster makes before anything is known about older ones. */
@@ -199,14 +216,16 @@ function countRerunsPerCluster({ shape, log }: DefectState): number {
  * Shrinks the trials, and then chooses the test walk. The shortest walk that has failed may have been
  * lucky, or an earlier walk on its cluster may have been to blame. So those that have failed compete,
  * and the first that fails again wins. None of these reruns is counted, since the winner was lucky too.
+ * The choice is final once a counted rerun has shown the defect.
  */
 function listForTestWalk(
   state: DefectState,
   begun: readonly Variant[],
-  running: readonly Variant[],
+  { running, suspects }: Activity,
 ): readonly Variant[] {
   const { shape, log, version } = state;
-  const shown = listShown(state);
+  const suspected = suspects.filter(({ kind }) => kind === "shrink").map(({ parts }) => parts);
+  const shown = sortBySize([...listShown(state), ...suspected]);
   const choose = (kind: "shrink" | "compare", all: readonly Parts[]): readonly Variant[] => {
     // A long walk costs more in each rerun, and again in each confirmation, so it gets far fewer.
     const weigh = (parts: Parts): number =>
@@ -216,9 +235,10 @@ function listForTestWalk(
   };
   if (shown[0] === undefined) return choose("shrink", shape.likely);
 
-  const winner = listOwnReruns(log, version).find(
-    (rerun) => rerun.kind === "compare" && shows(shape, rerun),
-  );
+  const hits = listOwnReruns(log, version).filter((rerun) => shows(shape, rerun));
+  const findHit = (wanted: RerunKind): Variant | undefined =>
+    [...hits, ...suspects].find(({ kind }) => kind === wanted);
+  const winner = findHit("count") ?? findHit("compare");
   if (winner !== undefined) return [{ kind: "count", parts: winner.parts }];
 
   const open = shape
@@ -227,19 +247,27 @@ function listForTestWalk(
   if (open.length > 0) return choose("shrink", open);
 
   const candidates = uniqWith([...shown, shape.found, shape.likely.at(-1)!], isSameParts);
-  if (candidates.length > 1) return choose("compare", candidates);
+  const hasFailedTwice = shown.filter((parts) => isSameParts(parts, shown[0]!)).length > 1;
+  if (candidates.length > 1 && !hasFailedTwice) return choose("compare", candidates);
 
   // A smaller proposal may still fail.
-  return running.length > 0 ? [] : [{ kind: "count", parts: candidates[0]! }];
+  const isShrinking = running.some(
+    ({ kind, parts }) => kind === "shrink" && parts.length < shown[0]!.length,
+  );
+  return [{ kind: isShrinking ? "compare" : "count", parts: shown[0] }];
 }
 
 /** The proposals that have shown the defect, the smallest first. */
 const listShown = ({ shape, log }: DefectState): readonly Parts[] =>
-  log.reruns
-    .filter((rerun) => rerun.kind === "shrink" && shows(shape, rerun))
-    .filter(({ isLate, age }) => !isLate || age === 0)
-    .map(({ parts }) => parts)
-    .toSorted((a, b) => a.length - b.length);
+  sortBySize(
+    log.reruns
+      .filter((rerun) => rerun.kind === "shrink" && shows(shape, rerun))
+      .filter(({ isLate, age }) => !isLate || age === 0)
+      .map(({ parts }) => parts),
+  );
+
+const sortBySize = (all: readonly Parts[]): readonly Parts[] =>
+  all.toSorted((a, b) => a.length - b.length);
 
 const countAlike = (all: readonly Variant[], variant: Variant): number =>
   all.filter((other) => isSameVariant(other, variant)).length;

@@ -32,7 +32,7 @@ import {
   judgeReruns,
   type RerunVerdict,
 } from "./next-rerun.js";
-import type { Rerun, RerunLog, Variant, Version } from "./reruns.js";
+import type { Rerun, RerunKind, RerunLog, Variant, Version } from "./reruns.js";
 import type { RerunTarget } from "./target.js";
 
 export interface RerunPlan {
@@ -63,6 +63,13 @@ export const isOfReruns = (record: SearchRecord): boolean =>
 export const nameRerunShare = ({ target }: RerunPlan): string =>
   `reruns of ${target.shape.signature}`;
 
+/** Only the walk of a power failure needs another cluster than the others. */
+const nameSubject = (plan: RerunPlan, kind: RerunKind): string =>
+  kind === "power" ? `${nameRerunShare(plan)}, with slow syncs` : nameRerunShare(plan);
+
+const isOwnSubject = (plan: RerunPlan, subject: string): boolean =>
+  subject === nameSubject(plan, "count") || subject === nameSubject(plan, "power");
+
 export const createRerunPolicy = (plan: RerunPlan): Policy<RerunVerdict> => ({
   next(state) {
     const { records, asking, others } = state;
@@ -72,13 +79,16 @@ export const createRerunPolicy = (plan: RerunPlan): Policy<RerunVerdict> => ({
     const defect = describeDefect(plan, records, others);
     const running = listRunning(plan, state);
     const made = listOwnTrials(plan, records).filter(({ cluster }) => cluster === asking?.number);
-    const variant = chooseRerun(defect, { running, made: made.map(({ rerun }) => rerun) });
+    const suspects = listSuspects(plan, state);
+    const activity = { running, suspects, made: made.map(({ rerun }) => rerun) };
+    const variant = chooseRerun(defect, activity);
     return variant && createJob(plan, variant, defect.log, running);
   },
 
-  isObsolete({ job, isStarting }, state) {
+  isObsolete({ job, subject, isStarting }, state) {
+    // That includes a cluster in its final check, which keeps what it has proven.
+    if (findTimeLeft(state, plan.forMs) === 0) return isOwnSubject(plan, subject);
     if (job === null || !isOwnRerun(plan, job)) return false;
-    if (findTimeLeft(state, plan.forMs) === 0) return true;
 
     // A cluster that is still starting can take any other rerun.
     const defect = describeDefect(plan, state.records, state.others);
@@ -121,6 +131,15 @@ function listRunning(plan: RerunPlan, { records, others }: SearchState): readonl
   return [...judging, ...jobs].map(({ rerun }) => rerun);
 }
 
+/** The reruns that are parked. Once one has recovered from that, being parked is no sign of the defect. */
+function listSuspects(plan: RerunPlan, { records, others }: SearchState): readonly Variant[] {
+  if (listOwnTrials(plan, records).some(({ wasParked, isLast }) => wasParked && !isLast)) return [];
+
+  return others
+    .filter(({ suspected }) => suspected === plan.target.shape.signature)
+    .flatMap(({ job }) => (job && isOwnRerun(plan, job) ? job.rerun : []));
+}
+
 function createJob(
   plan: RerunPlan,
   variant: Variant,
@@ -142,8 +161,7 @@ function createJob(
   const label: RerunLabel = { share: nameRerunShare(plan), number, rerun: variant, turn };
   return {
     label,
-    // Only the walk of a power failure needs another cluster than the others.
-    subject: kind === "power" ? `${label.share}, with slow syncs` : label.share,
+    subject: nameSubject(plan, kind),
     drawTest: () => target.buildTest(kind, number),
     drawTrial() {
       const trials = target.buildTrials(variant, turn);

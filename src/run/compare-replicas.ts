@@ -171,6 +171,7 @@ export async function compareReplicas(
     poll,
     pauseMs: choosePause,
     onParked: () => (isParked = true),
+    suspected: "diverged replicas",
     explain,
   });
   if (signal.aborted) return false;

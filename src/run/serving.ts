@@ -11,6 +11,7 @@
 
 import { formatDuration } from "../../checker/base/text.js";
 import { isErrorOf } from "../../checker/history/outcome.js";
+import type { Pattern } from "../../checker/pattern.js";
 import { checkRecovery } from "../../checker/run/completion.js";
 import {
   type FailedService,
@@ -44,6 +45,8 @@ export interface ServiceWait extends Wait {
   /** Says what is wrong, or "" if there is no reason to park the cluster yet. Default: what is lost. */
   readonly explain?: () => string | Promise<string>;
   readonly onParked?: () => void;
+  /** The violation that the wait proves if it is in vain. Default: no service. */
+  readonly suspected?: Pattern;
 }
 
 /** An election may end in a tie twice. A quick failover does not make a restart any quicker. */
@@ -82,7 +85,7 @@ export async function awaitServed(
     history.record("parked", why);
     measureStarvation = await watchStarvation(run);
     wait.onParked?.();
-    observer.waiting();
+    observer.waiting(wait.suspected ?? "no service");
     const flag = isRecovery() ? " (--recovery-timeout)" : "";
     observer.note(
       `kvtest: no fault is in effect, but ${why}. The limit is ${formatDuration(wait.timeoutMs())}${flag}.`,

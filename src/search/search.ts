@@ -9,6 +9,7 @@ import { completeObserver, type RunObserver } from "../core/observer.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import type { PickedTrial, PickTrial, TrialReport } from "../core/trial.js";
 import { UsageError } from "../core/usage-error.js";
+import { nameSignature } from "../diagnosis/signature.js";
 import { listLogForms } from "../directory/log-contrast.js";
 import type { RunControls } from "../harness/run-controls.js";
 import { describeRunError } from "../harness/worker.js";
@@ -97,6 +98,8 @@ interface Cluster {
   isDropped: boolean;
   /** Set while its trial only waits for the database. */
   isParked: boolean;
+  /** As in `ClusterState`. */
+  suspected?: string;
   /** Set if another cluster has taken its place meanwhile. It then ends after that trial. */
   hasNoPlace: boolean;
 }
@@ -229,8 +232,9 @@ class Search {
     const given = completeObserver(this.#options.observer);
     return {
       ...given,
-      waiting() {
+      waiting(pattern) {
         cluster.isParked = true;
+        cluster.suspected = pattern && nameSignature({ pattern });
         cluster.hasNoPlace ||= slot.park();
       },
       note: (text) => {
@@ -391,6 +395,7 @@ const describeCluster = (cluster: Cluster, nowMs: number): ClusterState => ({
   tookMs: nowMs - (cluster.jobBeganMs ?? cluster.startedMs),
   isStarting: cluster.jobBeganMs === null,
   isParked: cluster.isParked,
+  suspected: cluster.isParked ? cluster.suspected : undefined,
   hasNoPlace: cluster.hasNoPlace,
 });
 

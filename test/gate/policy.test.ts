@@ -9,7 +9,7 @@ import {
 } from "../../src/gate/policy.js";
 import { joinShares } from "../../src/gate/shares.js";
 import type { SearchState } from "../../src/search/policy.js";
-import type { JobLabel } from "../../src/search/records.js";
+import type { JobLabel, RunSummary } from "../../src/search/records.js";
 import { planReference } from "../config/plan-test.js";
 import { describeCluster, describeSearch, recordCluster, recordTrial } from "./search-records.js";
 
@@ -142,6 +142,25 @@ test.each<[string, boolean, number, "valid" | "invalid" | "unknown", boolean]>([
     expect(policy.isObsolete(describeCluster(WALK), describeSearch({ records, elapsedMs }))).toBe(
       isStopped,
     );
+  },
+);
+
+test.each<[string, string | undefined, number, boolean]>([
+  ["another hang after its time", "hang", FOR_MS, true],
+  ["another hang within its time", "hang", FOR_MS - 1, false],
+  ["a further defect", "diverged-replicas", FOR_MS, false],
+  ["nothing yet", undefined, FOR_MS, false],
+])(
+  "a gate that has found a hang stops only a wait that adds nothing: one for %s",
+  (_, suspected, elapsedMs, isStopped) => {
+    const summary = { findings: [{ violation: { signature: "hang" } }] } as unknown as RunSummary;
+    const state = describeSearch({
+      records: [recordCluster(1, "invalid", { summary })],
+      elapsedMs,
+    });
+    const cluster = describeCluster(WALK, { isParked: suspected !== undefined, suspected });
+
+    expect(createGatePolicy(GATE).isObsolete(cluster, state)).toBe(isStopped);
   },
 );
 

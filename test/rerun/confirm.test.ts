@@ -195,7 +195,7 @@ const COUNT = { kind: "count", parts: [0] } as const;
 test("no more reruns begin than a confirmation lacks", () => {
   const state = describe(repeat(NEEDED - 2, NEW));
   const choose = (running: number) =>
-    chooseRerun(state, { running: repeat(running, NEW), made: [] });
+    chooseRerun(state, { running: repeat(running, NEW), suspects: [], made: [] });
 
   expect([choose(1), choose(2)]).toEqual([COUNT, null]);
 });
@@ -205,6 +205,7 @@ test("a rerun that is counted does not follow another walk on its cluster", () =
   const choose = (...made: readonly Partial<Rerun>[]) =>
     chooseRerun(describe([], { earlier }), {
       running: [],
+      suspects: [],
       made: made.flatMap((one) => repeat(1, NEW, one)),
     });
 

@@ -25,6 +25,8 @@ export interface Ending {
   readonly hasStalled?: true;
   /** Whether it only waits for the store until it is stopped. */
   readonly isParked?: boolean;
+  /** For so long it is parked before it ends, and may turn out to be a hang. Default: not at all. */
+  readonly parkedMs?: number;
 }
 
 interface Circumstances extends Variant {
@@ -83,6 +85,8 @@ interface Cluster {
   endsMs: number;
   ending: Ending;
   age: number;
+  /** Whether it is within the `parkedMs` of its ending. It has no place then. */
+  isWaiting: boolean;
   /** What its final check will find. */
   late: readonly string[];
 }
@@ -150,7 +154,13 @@ export class DefectFolder {
       const ending = store({ ...job.rerun, age, chance: (share) => this.#random() < share });
       // A failure may end sooner than a pass, which must not raise the frequency.
       const tookMs = (ending.isEarly ? 200 : 500) + 1000 * this.#random();
-      return { job, age, ending, endsMs: ending.isParked ? Infinity : nowMs + tookMs };
+      return {
+        job,
+        age,
+        ending,
+        isWaiting: false,
+        endsMs: ending.isParked ? Infinity : nowMs + tookMs,
+      };
     };
     const stop = (cluster: Cluster): void => {
       const cut = { isWhole: false, isLast: true, wasParked: cluster.ending.isParked };
@@ -159,14 +169,18 @@ export class DefectFolder {
     };
 
     for (;;) {
-      for (let job; clusters.size < places && (job = policy.next(describe(null))); ) {
+      const hasPlace = () => [...clusters].filter(({ isWaiting }) => !isWaiting).length < places;
+      for (let job; hasPlace() && (job = policy.next(describe(null))); ) {
         clusters.add({ number: started++, first: job.label, late: [], ...begin(job.label, 0) });
       }
       const [cluster] = [...clusters].sort((a, b) => a.endsMs - b.endsMs);
       if (cluster === undefined) return records;
 
       nowMs = Math.min(cluster.endsMs, forMs);
-      if (nowMs < forMs) {
+      if (nowMs < forMs && cluster.ending.parkedMs !== undefined && !cluster.isWaiting) {
+        cluster.isWaiting = true;
+        cluster.endsMs += cluster.ending.parkedMs;
+      } else if (nowMs < forMs) {
         const { signatures = [], isLate, isUnknown } = cluster.ending;
         const trial = toTrial(cluster);
         records.push(trial);
@@ -186,14 +200,15 @@ export class DefectFolder {
   }
 }
 
-const toState = ({ number, job }: Cluster): ClusterState => ({
+const toState = ({ number, job, isWaiting }: Cluster): ClusterState => ({
   number,
-  subject: "",
+  subject: job.share,
   job,
   tookMs: 0,
   isStarting: false,
-  isParked: false,
-  hasNoPlace: false,
+  isParked: isWaiting,
+  suspected: isWaiting ? "hang" : undefined,
+  hasNoPlace: isWaiting,
 });
 
 function toTrial({ number, job, ending }: Cluster): SearchRecord & { readonly kind: "trial" } {
@@ -206,6 +221,7 @@ function toTrial({ number, job, ending }: Cluster): SearchRecord & { readonly ki
     effects: ["partition"],
     situations: ending.hasNoFailover ? [] : ["failover"],
     hasStalled,
+    wasParked: ending.parkedMs !== undefined,
     isWhole: !isEarly,
     isLast: isEarly || isUnknown || (signatures.length > 0 && !isLate),
   };

@@ -207,14 +207,15 @@ test("after a cluster has failed to start, fewer start, but those that run go on
   expect(createRerunPolicy(PLAN).next({ ...state, asking })).not.toBeNull();
 });
 
-test("the reruns stop only their own clusters, and one that starts only when the time is over", () => {
+test("the reruns stop only their own clusters, and one that starts or ends only when the time is over", () => {
   const policy = createRerunPolicy(PLAN);
   const failed = describeSearch({ records: [LAST, recordEnd("invalid")] });
   const late = describeSearch({ elapsedMs: PLAN.forMs });
   const clusters = [
-    describeCluster(LABEL),
-    describeCluster(LABEL, { isStarting: true }),
-    describeCluster(OF_OTHER_DEFECT),
+    describeCluster(LABEL, { subject: LABEL.share }),
+    describeCluster(LABEL, { subject: LABEL.share, isStarting: true }),
+    describeCluster(null, { subject: LABEL.share }),
+    describeCluster(OF_OTHER_DEFECT, { subject: OF_OTHER_DEFECT.share }),
     describeCluster(null),
   ];
 
@@ -223,6 +224,13 @@ test("the reruns stop only their own clusters, and one that starts only when the
     false,
     false,
     false,
+    false,
   ]);
-  expect(clusters.map((one) => policy.isObsolete(one, late))).toEqual([true, true, false, false]);
+  expect(clusters.map((one) => policy.isObsolete(one, late))).toEqual([
+    true,
+    true,
+    true,
+    false,
+    false,
+  ]);
 });

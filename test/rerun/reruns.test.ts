@@ -110,6 +110,41 @@ test("a short walk that has failed only once tells the story, and a longer one i
   expect(baseline).toMatchObject({ parts: [0, 1, 2], hits: 6, reruns: 6 });
 });
 
+test("a short walk that has failed twice is counted without a comparison", () => {
+  const store: Store = () => ({ signatures: [LOST] });
+  const folder = new DefectFolder(shapeWalk(3, { likely: [[2]] }));
+  const { baseline, reruns } = folder.like(store, { forMs: 1 });
+  expect([baseline, reruns.map(({ kind }) => kind)]).toEqual([null, ["shrink"]]);
+
+  const hit = { ...reruns[0]!, result: "failed", signatures: [LOST] } as const;
+  folder.log = { ...folder.log, reruns: [hit, { ...hit, id: "again" }] };
+  expect(folder.like(store).reruns.map(({ kind }) => kind)).not.toContain("compare");
+});
+
+const HANG = shapeWalk(3, { signature: "hang", foundWith: ["hang"] });
+const LIMIT_MS = 60_000;
+
+test("a hang is shrunk and measured while its limit runs, and not in one limit after the other", () => {
+  const store: Store = ({ parts }) =>
+    parts.includes(1) ? { signatures: ["hang"], isEarly: true, parkedMs: LIMIT_MS } : {};
+  const command = { clusters: 2, forMs: 1.5 * LIMIT_MS };
+  const { baseline, reruns } = new DefectFolder(HANG).like(store, command);
+
+  expect(baseline).toMatchObject({ parts: [1], isComplete: true });
+  expect(reruns.filter(({ kind }) => kind === "count").length).toBeLessThanOrEqual(7);
+});
+
+test("a short walk that is only slow to recover is no story, and does not stay the test walk", () => {
+  const store: Store = ({ parts }) =>
+    parts.length === 3
+      ? { signatures: ["hang"], isEarly: true, parkedMs: 8000 }
+      : { parkedMs: 4000 };
+  const { baseline, smallest } = new DefectFolder(HANG).like(store, { forMs: 2 * LIMIT_MS });
+
+  expect(smallest).toEqual([0, 1, 2]);
+  expect(baseline).toMatchObject({ parts: [0, 1, 2], isComplete: true });
+});
+
 test("another signature neither shrinks the walk nor counts as a hit", () => {
   const store: Store = ({ parts }) => (parts.length === 3 ? { signatures: [LOST] } : STALE);
 
