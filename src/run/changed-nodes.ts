@@ -7,9 +7,8 @@
  */
 
 import { union } from "es-toolkit";
-import { isArray, type Json } from "../../checker/base/json.js";
 import { errorMessage, formatCount, formatDuration, formatList } from "../../checker/base/text.js";
-import { fieldsOf, type NodeReturn, type Remark } from "../../checker/run/run-record.js";
+import type { NodeReturn, Remark } from "../../checker/run/run-record.js";
 import { readTargets } from "../../nemesis/absent-nodes.js";
 import { definitionOf, type Fault } from "../../nemesis/fault.js";
 import type { ScheduleEvent } from "../../nemesis/run-schedule.js";
@@ -19,7 +18,7 @@ import { countMissing } from "../core/log.js";
 import { listFaults, type Trial } from "../core/trial.js";
 import { REPAIR_MS } from "./compare-replicas.js";
 import { PROBE_PREFIX } from "./prober.js";
-import { identify } from "./replicas.js";
+import { identify, readDump } from "./replicas.js";
 import type { ChangedNodes, Run } from "./run-context.js";
 import { chooseRecoveryTimeout, SHORT_TIMEOUT_MS, waitFor } from "./wait-for.js";
 
@@ -156,7 +155,9 @@ function createDumpComparison(run: Run): () => Promise<readonly string[]> {
     const states = answers.map(({ value }) => readDump(value));
     const keys = new Set(states.flatMap((state) => [...state.keys()]));
     const differing = [...keys].filter((key) => {
-      const held = states.flatMap((state) => state.get(key) ?? []);
+      const held = states
+        .filter((state) => state.has(key))
+        .map((state) => identify(state.get(key)!));
       const isEqual =
         held.length >= (clients.replicas ?? states.length) && new Set(held).size === 1;
       return !isEqual && !key.startsWith(PROBE_PREFIX);
@@ -172,14 +173,6 @@ function createDumpComparison(run: Run): () => Promise<readonly string[]> {
     earlier = differing.length;
     return differing.map(() => `the dumps differ in ${formatCount(differing.length, "key")}`);
   };
-}
-
-/** The keys that have a value, each with a text that is equal for equal values. */
-function readDump(dump: Json): ReadonlyMap<string, string> {
-  const entries = Object.entries(fieldsOf(dump))
-    .map(([key, held]) => [key, isArray(held) ? held : [held]] as const)
-    .filter(([, values]) => values.some((value) => value !== null));
-  return new Map(entries.map(([key, values]) => [key, identify(values)]));
 }
 
 /** Whether this node must serve the reads of its own clients. */

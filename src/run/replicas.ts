@@ -3,11 +3,11 @@
  * database has one, and otherwise key by key.
  */
 
-import { isArray, type Json, type JsonObject } from "../../checker/base/json.js";
+import { isArray, type Json } from "../../checker/base/json.js";
 import { canonical } from "../../checker/history/canonical.js";
 import type { OpEvent } from "../../checker/history/event.js";
 import { DUMP } from "../../checker/history/operation.js";
-import type { ReplicaWait } from "../../checker/run/run-record.js";
+import { fieldsOf, type ReplicaWait } from "../../checker/run/run-record.js";
 import { type Client, type Completion, homeOfThread } from "../core/client.js";
 import type { ClusterClients } from "../core/database.js";
 import { findConvergenceLimit } from "../core/expectation.js";
@@ -90,6 +90,16 @@ type State = ReadonlyMap<string, readonly Json[]>;
 /** Returns the same text for the same concurrent values, whatever their order. */
 export const identify = (values: readonly Json[]): string => values.map(canonical).sort().join();
 
+/** The state that a dump shows. A key whose only values are deletions is left out. */
+export const readDump = (dump: Json): State =>
+  new Map(
+    Object.entries(fieldsOf(dump))
+      .map(([key, held]) => [key, isArray(held) ? held : [held]] as const)
+      .filter(([, values]) => hasValue(values)),
+  );
+
+const hasValue = (values: readonly Json[]): boolean => values.some((value) => value !== null);
+
 /** Without a dump, each node is read by at most this many clients at a time. */
 export const CLIENTS_PER_NODE = 4;
 /** Without a dump, the read of each key is tried this many times. */
@@ -150,7 +160,7 @@ class StateReader {
       return false;
     }
 
-    const held = [...this.#known].filter(([, values]) => values.some((value) => value !== null));
+    const held = [...this.#known].filter(([, values]) => hasValue(values));
     for (const [key] of held) if (key.startsWith(PROBE_PREFIX)) this.probes.add(key);
     const wanted = new Set(keys);
     this.state = new Map(
@@ -171,10 +181,7 @@ class StateReader {
     const { type, value, error = "" } = await dump(this.node);
     if (type !== "ok") return error;
     this.#known.clear();
-    // Clients return an object for a dump.
-    for (const [key, held] of Object.entries((value ?? {}) as JsonObject)) {
-      this.#known.set(key, isArray(held) ? held : [held]);
-    }
+    for (const [key, values] of readDump(value)) this.#known.set(key, values);
     return null;
   }
 

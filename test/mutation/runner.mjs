@@ -89,6 +89,8 @@ const NEAREST_TESTS = {
     "run/baseline",
     "run/read-back-services",
     "run/read-back",
+    "run/sought",
+    "run/changed-nodes",
     "run/parking",
   ],
   "src/run/changed-nodes.ts": ["run/changed-nodes", "run/refused-actions"],

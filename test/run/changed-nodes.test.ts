@@ -7,8 +7,10 @@ import { findDetails } from "../../checker/checks.js";
 import type { Fault } from "../../nemesis/fault.js";
 import type { Trial } from "../../src/core/trial.js";
 import { findNextStep } from "../../src/diagnosis/next-step.js";
+import { workloads } from "../../src/index.js";
 import type { GivenOptions } from "../../src/option.js";
 import { inject, REVERT_ALL, wait } from "../../src/plan/cast.js";
+import { identify, readDump } from "../../src/run/replicas.js";
 import { longTest } from "../support/long-tests.js";
 import { type Mirror, runMirror } from "./virtual-mirror.js";
 
@@ -568,3 +570,41 @@ longTest(
     expect(verdict.verdicts.at(-1)!.because).toContain("before the repair of n1");
   },
 );
+
+longTest(
+  "equal dumps show no repair of what a workload does through methods of its own",
+  async () => {
+    const workload = { ...workloads.uniqueRegister(), methods: ["read", "write"] };
+    const { verdict } = await runMirror(
+      { repairMs: 20_000, dumps: () => ({}) },
+      REPLACE,
+      { nemesis: "replace", trials: "replace", ...FEW_REQUESTS, expect: "durable" },
+      undefined,
+      { workload },
+    );
+    expect(verdict.status, verdict.because).toBe("unknown");
+    expect(verdict.verdicts.at(-1)!.because).toContain("before the repair of n1");
+  },
+);
+
+test.each<[string, Json, Json, boolean]>([
+  ["one of two siblings", [1], [1, 2], false],
+  ["a deletion, and a deletion with a sibling", [null], [null, 1], false],
+  ["siblings in another order", [2, 1], [1, 2], true],
+  ["a value with and without a list", 1, [1], true],
+  ["a deletion, and no version", [null], [], true],
+])("dumps are compared by their values: %s", (_, own, other, isEqual) => {
+  const describe = (held: Json) => [...readDump({ key: held }).values()].map(identify).join();
+
+  expect(describe(own) === describe(other)).toBe(isEqual);
+});
+
+test("the last comparison finds a key that only one node has, although no client has used it", async () => {
+  const { verdict } = await runMirror(
+    { dumps: ({ name }, own) => (name === "n2" ? addKey(own, "stray", 1) : own) },
+    {},
+    { ...FEW_REQUESTS, expect: "converges" },
+    [{ name: "calm", purpose: "named", actions: [wait(500)] }],
+  );
+  expect(verdict.status, verdict.because).toBe("invalid");
+});

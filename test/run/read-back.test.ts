@@ -230,3 +230,23 @@ longTest(
     expect([verdict.status, verdict.lostWrites?.count]).toEqual(["invalid", 0]);
   },
 );
+
+longTest(
+  "a set is not accused between two trials of what is still on its way to a replica",
+  async () => {
+    const slow = { writeQuorum: 0, readFrom: "any", replicationDelay: "4000", expect: "set" };
+    const resolved = planReference({
+      simulate: true,
+      nodes: 3,
+      rate: 20,
+      workload: "set",
+      ...slow,
+    });
+    const violations: string[] = [];
+    const { verdict } = await runResolvedTest(
+      { ...resolved, written: [CALM, CALM] },
+      { out: freshDir(), failFast: true, observer: { violation: (text) => violations.push(text) } },
+    );
+    expect([verdict.status, violations], verdict.because).toEqual(["valid", []]);
+  },
+);
