@@ -20,7 +20,7 @@ export function describeSearch(progress: SearchProgress): string {
   return `${counts}, ${parked > 0 ? `waiting for ${parked} to recover` : "reading back"}`;
 }
 
-/** Such as `confirming: 7 reruns have passed, 12 to go; 40 s left`. */
+/** Such as `confirming: 7 reruns passed, 12 to go in about 9 s; 40 s left`. */
 export function describeReruns(progress: RerunProgress): string {
   const { leftMs } = progress;
   return `${describeStage(progress)}; ${leftMs > 0 ? `${formatRoughly(leftMs)} left` : "stopping"}`;
@@ -29,7 +29,8 @@ export function describeReruns(progress: RerunProgress): string {
 function describeStage({ verdict, tally, foundParts, lacking }: RerunProgress): string {
   const { stage, smallest, baseline } = verdict;
   if (lacking !== null) {
-    return `confirming: ${formatCount(tally.passed, "rerun")} passed, ${lacking.passes} to go`;
+    const rest = `${lacking.passes} to go in about ${formatRoughly(lacking.ms)}`;
+    return `confirming: ${formatCount(tally.passed, "rerun")} passed, ${rest}`;
   }
   if (stage === "measuring") {
     const often =

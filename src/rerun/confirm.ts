@@ -178,8 +178,25 @@ export function describeMeasured(
   };
 }
 
+/**
+ * How long the passes take that a confirmation still lacks. A fix may make the store slower, so the
+ * reruns of the baseline give the pace only of the variants that this version has not made yet.
+ */
+export function estimateRest(
+  { requirements }: Confirmation,
+  log: RerunLog,
+  { version, baseline }: { readonly version: Version; readonly baseline: MeasuredBaseline },
+): number {
+  const own = listOwnReruns(log, version).filter(({ result }) => result !== "stopped");
+  const earlier = listOwnReruns(log, baseline.version).filter(
+    (rerun) => !own.some((one) => isSameVariant(one, rerun)),
+  );
+  const rest = requirements.map((one) => ({ ...one, needed: one.missing }));
+  return estimateTime(rest, [...earlier, ...own], baseline);
+}
+
 /** How long it takes to make the `needed` reruns of each variant, at the pace of the `measured` ones. */
-export function estimateTime(
+function estimateTime(
   requirements: readonly Requirement[],
   measured: readonly Rerun[],
   { parts, rerunsPerCluster }: MeasuredBaseline,

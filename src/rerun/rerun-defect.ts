@@ -33,7 +33,7 @@ import { runSearch } from "../search/search.js";
 import { explainDefect, type JudgedCluster } from "../search/stories.js";
 import { summarizeRun, toJudgedCluster } from "../search/summary.js";
 import { limitJobs, withRunner } from "../search/workers.js";
-import { describeMeasured, estimateTime } from "./confirm.js";
+import { describeMeasured, estimateRest } from "./confirm.js";
 import { openRerunFile } from "./log-file.js";
 import { type DefectState, judgeReruns, type RerunVerdict } from "./next-rerun.js";
 import { createRerunPolicy, describeDefect } from "./policy.js";
@@ -233,12 +233,11 @@ function describeProgress(state: DefectState): Omit<RerunProgress, "leftMs"> {
   ).length;
   const tally = { failed, passed, counted: failed + passed, all: ended.length };
 
-  const missing = confirmation?.requirements.map((one) => ({ ...one, needed: one.missing }));
   const lacking =
-    missing && baseline
+    confirmation && baseline
       ? {
-          passes: sumBy(missing, ({ needed }) => needed),
-          ms: estimateTime(missing, listOwnReruns(log, baseline.version), baseline),
+          passes: sumBy(confirmation.requirements, ({ missing }) => missing),
+          ms: estimateRest(confirmation, log, { version, baseline }),
         }
       : null;
   return { verdict, tally, foundParts: shape.found.length, lacking };

@@ -44,6 +44,6 @@ test("reruns say their stage, how far they have got, and how much time they have
     "shrinking: 2 of 10 steps after 9 reruns; 40 s left",
     "measuring: 9 reruns so far; 40 s left",
     "measuring: it shows in 1 of 3 reruns; stopping",
-    "confirming: 7 reruns passed, 12 to go; 40 s left",
+    "confirming: 7 reruns passed, 12 to go in about 9 s; 40 s left",
   ]);
 });

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { findBaseline } from "../../src/rerun/baseline.js";
-import { describeMeasured } from "../../src/rerun/confirm.js";
+import { describeMeasured, estimateRest } from "../../src/rerun/confirm.js";
 import { chooseRerun, isObsoleteRerun, judgeReruns } from "../../src/rerun/next-rerun.js";
 import type { DefectShape, Rerun, Version } from "../../src/rerun/reruns.js";
 import { createVersion, HIT, NEW, OLD, repeat } from "./made-up-reruns.js";
@@ -256,4 +256,16 @@ test("a confirmation is expected to take as long as the whole reruns of each var
   expect(describeMeasured(shape, log, findBaseline(shape, log)!).confirmMs).toBe(
     3 * 7000 + 3 * 2000 + NEEDED * 1000 + 1000,
   );
+});
+
+test("the rest of a confirmation is expected to take as long as the changed store needs", () => {
+  const estimate = (reruns: readonly Rerun[]): number => {
+    const state = describe(reruns);
+    const { confirmation, baseline } = judgeReruns(state);
+    return estimateRest(confirmation!, state.log, { version: NEW, baseline: baseline! });
+  };
+
+  // The last rerun runs alone, and so counts twice.
+  expect(estimate([])).toBe((NEEDED + 1) * 1000);
+  expect(estimate(repeat(4, NEW, { tookMs: 3000 }))).toBe((NEEDED - 4 + 1) * 3000);
 });
