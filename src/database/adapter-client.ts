@@ -6,7 +6,7 @@
  * `fail`. After any other error, a write completes as `info`, because it may have taken effect.
  */
 
-import { isObject } from "../../checker/base/json.js";
+import { isObject, type JsonObject } from "../../checker/base/json.js";
 import { isReadOnlyTxn, type MicroOp } from "../../checker/base/micro-op.js";
 import { errorMessage } from "../../checker/base/text.js";
 import type { Json } from "../../checker/history/event.js";
@@ -32,6 +32,7 @@ import {
   type OperationOptions,
 } from "./database-client.js";
 import type { HeldLocks } from "./held-locks.js";
+import { UnreadSiblings } from "./templates/siblings.js";
 
 export interface AdapterClientOptions {
   /** The only node that this client sends operations to. */
@@ -158,7 +159,22 @@ export class AdapterClient implements Client {
     const isRead =
       steps === null ? !effectsOf(op.f, op.value, operations).writes : isReadOnlyTxn(steps);
 
-    const { abort, options } = this.#createOptions(onExchange?.bind(null, operation), onRedirect);
+    // The siblings that the client has found, by the keys and with the values of the history.
+    let siblings: Map<string, readonly Json[]> | undefined;
+    const onSiblings = (name: string, found: readonly Json[]): void => {
+      if (!encoding.isOwn(name)) return;
+
+      const key = encoding.decodeKey(name);
+      const decoded = found.map((value) => encoding.decodeValue(key, value));
+      siblings ??= new Map();
+      siblings.set(key, decoded);
+    };
+
+    const { abort, options } = this.#createOptions({
+      onExchange: onExchange?.bind(null, operation),
+      onRedirect,
+      onSiblings,
+    });
     let cancelTimeout = (): void => undefined;
     try {
       const { client, onError } = await this.#connect();
@@ -193,13 +209,19 @@ export class AdapterClient implements Client {
         isForeign && typeof value === "object"
           ? (JSON.parse(JSON.stringify(value)) as Json)
           : value;
-      return {
+      const completion: Completion = {
         type: "ok",
         value: recorded,
         node: home,
         ...(result === undefined && { hasNoResult: true }),
       };
+      return siblings === undefined ? completion : addSiblings(completion, op, siblings);
     } catch (error) {
+      // A probe asks whether a node serves and has a write. A node that returns siblings does.
+      const unread = error instanceof UnreadSiblings ? siblings?.get(op.key ?? "") : undefined;
+      if (unread !== undefined && operation === undefined) {
+        return { type: "ok", value: unread[0]!, node: home, siblings: unread };
+      }
       // A probe is not part of the history, so it only fails.
       if (error instanceof ClientMistake && operation !== undefined) throw error;
       const name = toErrorName(error);
@@ -248,10 +270,7 @@ export class AdapterClient implements Client {
    * listeners, so they reuse a signal until it is aborted. Any other client gets a new signal for
    * each operation, through a getter, so that the signal is created only if the client reads it.
    */
-  #createOptions(
-    onExchange: OperationOptions["onExchange"],
-    onRedirect: OperationOptions["onRedirect"],
-  ): {
+  #createOptions(listeners: Omit<OperationOptions, "signal">): {
     abort: AbortController;
     options: OperationOptions;
   } {
@@ -259,7 +278,7 @@ export class AdapterClient implements Client {
       if (this.#abort.signal.aborted) this.#abort = new AbortController();
       return {
         abort: this.#abort,
-        options: { signal: this.#abort.signal, onExchange, onRedirect },
+        options: { signal: this.#abort.signal, ...listeners },
       };
     }
     const abort = new AbortController();
@@ -267,8 +286,7 @@ export class AdapterClient implements Client {
       get signal() {
         return abort.signal;
       },
-      onExchange,
-      onRedirect,
+      ...listeners,
     };
     return { abort, options };
   }
@@ -322,6 +340,19 @@ export class AdapterClient implements Client {
     connected?.catch(() => undefined);
     return { onError, client, connected };
   }
+}
+
+/** Adds siblings to the completion of a read, or puts them into the state of a dump. */
+function addSiblings(
+  completion: Completion,
+  { f, key }: Invocation,
+  siblings: ReadonlyMap<string, readonly Json[]>,
+): Completion {
+  if (f !== "dump") return { ...completion, siblings: siblings.get(key ?? "") };
+
+  // The cast is safe, because `perform` has made the state of the dump.
+  const state = completion.value as JsonObject;
+  return { ...completion, value: { ...state, ...Object.fromEntries(siblings) } };
 }
 
 /** The database did not answer in time, so the outcome of the operation is unknown. */
@@ -561,7 +592,7 @@ async function perform(
       for (const prefix of encoding.prefixes) {
         Object.assign(state, await client.dump({ ...options, prefix }));
       }
-      // The format allows several concurrent values per key; an external database has one.
+      // The format has a list for each key. `addSiblings` replaces those of keys with several values.
       return Object.fromEntries(
         Object.entries(state)
           .filter(([name]) => encoding.isOwn(name))

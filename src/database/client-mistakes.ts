@@ -9,8 +9,8 @@ import { UsageError } from "../core/usage-error.js";
 
 /** Ends the run without a verdict. */
 export class ClientMistake extends UsageError {
-  constructor(problem: string) {
-    super("the client has a mistake, so the database was not judged:", [problem]);
+  constructor(problem: string, what = "the client has a mistake") {
+    super(`${what}, so the database was not judged:`, [problem]);
   }
 }
 

@@ -13,6 +13,8 @@ export interface OperationOptions {
   readonly onExchange?: (exchange: Exchange) => void;
   /** Clients made from templates call this before they follow a redirect to another node. */
   readonly onRedirect?: (node: string) => void;
+  /** Clients made from templates call this with all versions of a key, if a read or dump has found several. */
+  readonly onSiblings?: (key: string, siblings: readonly Json[]) => void;
 }
 
 /**

@@ -25,6 +25,10 @@ export class ReplyForms {
     );
   }
 
+  has(kind: string, form: string): boolean {
+    return this.#forms.get(kind)?.has(form) === true;
+  }
+
   add(kind: string, form: string): void {
     this.#forms.set(kind, (this.#forms.get(kind) ?? new Set<string>()).add(form));
   }
@@ -43,7 +47,7 @@ export class ReplyForms {
    */
   accept(key: string, value: Json, form: string): boolean {
     const usualKind = nameKind(value);
-    if (!this.isLearning && this.#forms.get(usualKind)?.has(form) === true) return true;
+    if (!this.isLearning && this.has(usualKind, form)) return true;
 
     const isOther = this.#otherwiseStored.has(JSON.stringify([key, value]));
     // Until the usual form is known, the two forms cannot be distinguished.

@@ -178,7 +178,7 @@ test("the reference has every field that the schema of a definition accepts, wit
         .getProperties()
         .map(({ name }) => name);
       // Only kvtest's own clients use these two.
-      return `{ ${names.filter((name) => !["onExchange", "onRedirect"].includes(name)).join(", ")} }`;
+      return `{ ${names.filter((name) => !["onExchange", "onRedirect", "onSiblings"].includes(name)).join(", ")} }`;
     });
     return `\`${field.name}(${parameters.join(", ")}): ${method.type!.getText()}\``;
   };

@@ -1,6 +1,6 @@
 /** Finds the mistakes in request templates, and derives their corrections from replies. */
 
-import { isObject, type Json, type JsonObject, sameJson } from "../../../checker/base/json.js";
+import { isObject, type Json, sameJson } from "../../../checker/base/json.js";
 import { OWN_PREFIX } from "../../core/client.js";
 import { addDefaults, type HttpRequest } from "../templates/http.js";
 import type { Templates } from "../templates/protocols.js";
@@ -11,6 +11,7 @@ import {
   isJsonTemplate,
   isOk,
   isSuccess,
+  listMembers,
   matches,
   NOT_FOUND,
   OPERATIONS,
@@ -49,6 +50,14 @@ export function findTemplateMistake({ name, protocol, requests }: Templates): Mi
     return { field: [name, "delete"], problem, correction: "" };
   }
 
+  const sendsContext = JSON.stringify(requests).includes("{context}");
+  if (sendsContext !== (requests.read.context !== undefined)) {
+    const problem = sendsContext
+      ? "a request has {context}, but the read does not say where its reply has that (expected a JSON pointer or the name of a header)"
+      : "no request sends it back (expected {context} in the write)";
+    return { field: [name, "read", "context"], problem };
+  }
+
   for (const f of OPERATIONS) {
     const spec = requests[f];
     if (spec === undefined) continue;
@@ -68,6 +77,7 @@ function findRequestMistake(
   const body = texts.find(([field]) => field === "body")?.[1];
   const expected = OPERANDS[f].map((name) => `{${name}}`);
   const allowed = [...expected, ...ID_NAMES.map((name) => `{${name}}`)];
+  if (f === "write" || f === "delete" || f === "cas") allowed.push("{context}");
 
   for (const [field, text] of texts) {
     const unknown = text
@@ -132,21 +142,6 @@ export function listWriteVariants(
   return [
     ...methods.map((otherMethod) => ["method", otherMethod] as const),
     ...bodies.map((otherBody) => ["body", otherBody] as const),
-  ];
-}
-
-/**
- * Every value in a document with its JSON pointer, in which the key is {key}. Outer values come
- * first.
- */
-function listMembers(json: Json, key: string, pointer = ""): readonly (readonly [string, Json])[] {
-  const members =
-    typeof json === "object" && json !== null ? Object.entries(json as JsonObject) : [];
-  const escape = (name: string): string =>
-    name.replaceAll("~", "~0").replaceAll("/", "~1").replaceAll(key, "{key}");
-  return [
-    [pointer, json],
-    ...members.flatMap(([name, member]) => listMembers(member, key, `${pointer}/${escape(name)}`)),
   ];
 }
 

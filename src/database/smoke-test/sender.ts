@@ -16,6 +16,7 @@ import {
   type OperationOptions,
 } from "../definition.js";
 import { findEndpoint, listEndpoints } from "../reachable-cluster.js";
+import { NO_SIBLINGS, UnreadSiblings } from "../templates/siblings.js";
 import { parseReply, TemplateError } from "../templates/template.js";
 import { TLS_ADVICE, TLS_MISTAKE } from "../tls.js";
 import { type Request, type SentRequest, type SentRequests, shows } from "./attempt.js";
@@ -47,12 +48,21 @@ export class UnusableTemplate extends Error {
 /** The error of a request that has timed out. */
 export class NoReply extends Error {}
 
+interface SenderOptions {
+  /** How long a request may take. Default: much longer than in a run. */
+  readonly timeoutMs?: number;
+  /** If true, a reply with siblings that the definition does not read is left to the caller. */
+  readonly needsReplies?: boolean;
+}
+
 /** The methods of a sender reject only with `UnusableTemplate`, or if the survey's signal is aborted. */
 export class Sender {
   readonly #survey;
   readonly #definition;
+  readonly #options;
 
-  constructor(survey: Survey, definition = survey.definition) {
+  constructor(survey: Survey, definition = survey.definition, options: SenderOptions = {}) {
+    this.#options = options;
     this.#survey = survey;
     this.#definition = definition;
   }
@@ -135,6 +145,19 @@ export class Sender {
       throw new UnusableTemplate(problem, { cause });
     }
 
+    if (error instanceof UnreadSiblings && this.#options.needsReplies !== true) {
+      const problem = "a read returned several versions, and the definition does not read them all";
+      const advice =
+        error.place === null
+          ? 'say where the reply has them, as in "/values/*"; if it is an error, list it in notDone'
+          : `if those are no versions of the key, use siblings: ${NO_SIBLINGS}`;
+      const field = [survey.templates!.name, "read", "siblings"];
+      const correction = error.place ?? undefined;
+      throw new UnusableTemplate(problem, {
+        cause: { field, problem, evidence: lines, correction, advice },
+      });
+    }
+
     const isFirstContact = !survey.hasWorked && survey.clientNodes.includes(node);
     if (isFirstContact && this.#definition.tls && TLS_MISTAKE.test(last?.error ?? "")) {
       const problem = `no encrypted connection to ${node}`;
@@ -151,7 +174,7 @@ export class Sender {
     const { cluster, options } = survey;
     const { time } = cluster;
     const run = hasOwnClient(definition) ? runOwnCode : runForeignCode;
-    const timeoutMs = Math.min(REQUEST_TIMEOUT_MS, survey.waitMs);
+    const { timeoutMs = Math.min(REQUEST_TIMEOUT_MS, survey.waitMs) } = this.#options;
     const stop = new AbortController();
     let close = (): void => undefined;
     let cancelTimeout = (): void => undefined;

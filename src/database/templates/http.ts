@@ -17,6 +17,7 @@ import {
   type Operands,
   type Operation,
   type Protocol,
+  type ReceivedReply,
   type ReplyRules,
   type Requests,
   replyRules,
@@ -183,7 +184,7 @@ function sendRequest(
   { method, path, headers, body }: Exchange["request"],
   { host, port, agent, signal }: Address & { readonly agent: Agent; readonly signal?: AbortSignal },
   limits: Limits,
-): Promise<Reply & { readonly location?: string }> {
+): Promise<ReceivedReply> {
   return new Promise((resolve, reject) => {
     const length = body === "" ? {} : { "content-length": Buffer.byteLength(body) };
     const options = { host, port, agent, signal, method, path, headers: { ...headers, ...length } };
@@ -206,6 +207,7 @@ function sendRequest(
         resolve({
           status,
           text: Buffer.concat(chunks).toString(),
+          headers: response.headers,
           ...(!hasKnownEnd && { mayBeCut: true }),
           ...(REDIRECTS.includes(status) && { location }),
         });

@@ -4,7 +4,7 @@
  */
 
 import { randomInt } from "node:crypto";
-import { chunk } from "es-toolkit";
+import { chunk, uniqBy } from "es-toolkit";
 import { isArray, isObject, type Json } from "../../../checker/base/json.js";
 import type { MicroOp } from "../../../checker/base/micro-op.js";
 import { errorMessage } from "../../../checker/base/text.js";
@@ -16,6 +16,18 @@ import type { ReplyForms } from "../reply-forms.js";
 import { decodeText, decodeValues, markUnexpected, WrittenValues } from "../written-values.js";
 import { fetchReply, type HttpRequest } from "./http.js";
 import type { Templates } from "./protocols.js";
+import {
+  findUnreadSiblings,
+  followEach,
+  generalizePointer,
+  hasSiblings,
+  mayHaveSiblings,
+  readContext,
+  readEach,
+  removeContext,
+  UnreadSiblings,
+  Versions,
+} from "./siblings.js";
 import {
   type ClientFiles,
   type Connection,
@@ -101,7 +113,12 @@ export function createTemplateClient(
   }: Partial<Context> & { readonly forms?: ReplyForms } = {},
 ): DatabaseClient & Required<Pick<DatabaseClient, "read" | "write" | "close">> {
   const connections = new Connections(templates, at, { cwd, boundary, nodes, tls, findEndpoint });
-  const send = connections.send.bind(connections);
+  const versions = Versions.of(forms ?? templates.requests);
+  const send = (f: Operation, operands: Operands, options: OperationOptions) => {
+    const { key = "", value = null, to = value } = operands;
+    if (f === "write" || f === "delete" || f === "cas") versions.addWrite(key, to);
+    return connections.send(f, { ...operands, context: versions.contexts.get(key) }, options);
+  };
   const values = WrittenValues.of(templates.requests);
   const { read, write, delete: remove, cas, dump, append, readList } = templates.requests;
 
@@ -135,11 +152,44 @@ export function createTemplateClient(
     return found;
   };
 
+  /** Reports the different versions of a key if there are several, and returns the one that stands for them. */
+  const joinVersions = (key: string, found: readonly Json[], options: OperationOptions): Json => {
+    const restored = found.map((value) => limit(values.restore(key, value)));
+    const siblings = uniqBy(restored, (value) => JSON.stringify(value));
+    if (siblings.length > 1) options.onSiblings?.(key, siblings);
+    return versions.chooseLatest(key, siblings);
+  };
+
+  /** Returns what a read has found, and keeps its context. @throws UnreadSiblings */
+  const readVersions = (key: string, reply: ParsedReply, options: OperationOptions): Json => {
+    const context = read.context === undefined ? null : readContext(reply, read.context, key);
+    if (context !== null && mayHaveSiblings(reply)) versions.contexts.set(key, context);
+
+    const found = readValue(read, reply, key, (text) => values.hasText(key, text));
+    // The reply may have one more version at the place of a single value.
+    const joinAt = (place: string): Json => {
+      const isVersion = found !== undefined && found !== null && versions.isWritten(key, found);
+      const listed = readEach(read, reply, place, key);
+      return joinVersions(key, isVersion ? [...listed, found] : listed, options);
+    };
+
+    if (hasSiblings(read) && mayHaveSiblings(reply)) {
+      const listed = readEach(read, reply, read.siblings!, key);
+      const isUsual = listed.length === 1 && listed[0] === found;
+      if (!isUsual && listed.some((value) => value !== null)) return joinAt(read.siblings!);
+    }
+
+    const unread = findUnreadSiblings(read, reply, { key, found, versions, forms });
+    if (unread !== null) {
+      if (unread.place !== null) joinAt(unread.place);
+      throw new UnreadSiblings(templates.name, unread.place, describe(reply));
+    }
+    return limit(interpretRead(read, reply, { key, found, values, forms }));
+  };
+
   return decodeValues(values, {
     read: (key: string, options: OperationOptions) =>
-      readKey("read", key, options, (reply) =>
-        limit(interpretRead(read, reply, { key, values, forms })),
-      ),
+      readKey("read", key, options, (reply) => readVersions(key, reply, options)),
     async write(key: string, value: Json, options: OperationOptions) {
       if (value === null) forms?.addOtherChange(key, null);
       requireOk(write, await send("write", { key, value }, options), key);
@@ -186,7 +236,11 @@ export function createTemplateClient(
         }
 
         // An entry without the member stays as it is, so that it cannot pass for a missing key.
+        const ofVersions = hasSiblings(read) ? generalizePointer(inEntry) : null;
         const entries = Object.entries(state).map(([key, entry]) => {
+          const listed = ofVersions === null ? [] : followEach(entry, ofVersions, key);
+          if (listed.length > 1) return [key, joinVersions(key, listed, options)] as const;
+
           const value = followPointer(entry, inEntry, key);
           return [key, limit(value === undefined ? entry : value)] as const;
         });
@@ -238,6 +292,14 @@ function requireOk(spec: ReplyRules, reply: ParsedReply, key: string): void {
 export const isMismatch = (error: unknown): boolean =>
   error instanceof DefiniteError && error.error === "mismatch";
 
+/** What `readValue` has found for a key, and what is known about the store. */
+interface Finding {
+  readonly key: string;
+  readonly found: Json | undefined;
+  readonly values: WrittenValues;
+  readonly forms: ReplyForms | undefined;
+}
+
 /**
  * Returns what a read has found. Once the forms are learnt, every complete success is a value, even
  * if nobody wrote it. Before that, a reply without a value throws, because the definition may be
@@ -246,9 +308,8 @@ export const isMismatch = (error: unknown): boolean =>
 function interpretRead(
   spec: ReplyRules,
   reply: ParsedReply,
-  { key, values, forms }: { key: string; values: WrittenValues; forms?: ReplyForms },
+  { key, found, values, forms }: Finding,
 ): Json {
-  const found = readValue(spec, reply, key, (text) => values.hasText(key, text));
   if (found === undefined) {
     if (forms?.isLearning !== false || !claimsSuccess(spec, reply, key)) {
       return requireValue(spec, reply, key);
@@ -369,13 +430,23 @@ class Connections {
    * A session that numbers its requests goes on only after a success. Otherwise the sequence number
    * may never have arrived, and a store that allows no gaps would refuse all later numbers.
    */
-  async send(f: Operation, operands: Operands, options: OperationOptions): Promise<ParsedReply> {
-    const spec = this.#templates.requests[f]!;
+  async send(
+    f: Operation,
+    { context, ...operands }: Operands,
+    options: OperationOptions,
+  ): Promise<ParsedReply> {
+    const { requests } = this.#templates;
+    const lacksContext = requests.read.context !== undefined && context === undefined;
+    const spec = lacksContext ? removeContext(requests[f]!) : requests[f]!;
     const session = this.#session ?? { clientId: nextId++, sequence: 1 };
     this.#session = null;
 
     const filled = { ...encodeOperands(spec, operands), ...session, requestId: nextId++ };
-    const request = this.#templates.protocol.buildRequest(f, spec, filled);
+    const request = this.#templates.protocol.buildRequest(
+      f,
+      spec,
+      context === undefined ? filled : { ...filled, context },
+    );
     const reply = await this.#followRedirects(spec, request, operands, options);
 
     if (!JSON.stringify(spec).includes("{sequence}")) this.#session = session;
@@ -450,9 +521,9 @@ class Connections {
     };
     signal.addEventListener("abort", giveUp);
     try {
-      const { location, ...reply } = await connection.send(request, { signal, bytesMax });
+      const { location, headers, ...reply } = await connection.send(request, { signal, bytesMax });
       record({ reply });
-      return { location, ...reply };
+      return { location, headers, ...reply };
     } catch (error) {
       record({ reply: null, error: signal.aborted ? "timeout" : errorMessage(error) });
       const isRefused = error instanceof Error && "code" in error && error.code === "ECONNREFUSED";

@@ -6,7 +6,14 @@
 
 import { mapValues } from "es-toolkit";
 import * as z from "zod";
-import { isArray, isObject, type Json, parseData, parseJson } from "../../../checker/base/json.js";
+import {
+  isArray,
+  isObject,
+  type Json,
+  type JsonObject,
+  parseData,
+  parseJson,
+} from "../../../checker/base/json.js";
 import { isUnusualInteger } from "../../../checker/edge-cases.js";
 import type { SharedBoundary } from "../../../nemesis/host/shared-boundary.js";
 import type { Exchange, Reply } from "../../core/client.js";
@@ -57,6 +64,27 @@ export const replyRules = {
       /^\/|\{value\}/,
       'expected a JSON pointer such as "/value", or a text such as "OK {value}"',
     )
+    .exactOptional(),
+  /**
+   * Where the reply to a read has its versions, if it can have several: a JSON pointer with * for each
+   * element of a list. Such a reply may also have the status 300 or 409. `none`: its lists are something
+   * else. Default: a reply with several versions ends the run without a verdict.
+   */
+  siblings: z
+    .string()
+    .regex(
+      /^none$|^(?:\/[^/*]*)*\/\*(?:\/[^/*]*)*$/,
+      'expected a JSON pointer with one *, such as "/values/*", or none',
+    )
+    .exactOptional(),
+  /**
+   * Where the reply to a read has the context that later changes of its key send back as {context}: a
+   * JSON pointer, or the name of an HTTP header. Until a read has returned one, the member, parameter or
+   * header with {context} is left out. Default: there is none.
+   */
+  context: z
+    .string()
+    .regex(/^\/|^[\w-]+$/, 'expected a JSON pointer such as "/context", or the name of a header')
     .exactOptional(),
   /**
    * What is in base64: `key`, `value`, or both. That applies to the request, and to the value in
@@ -171,13 +199,18 @@ export interface Protocol<All extends Requests = Requests> {
   open(at: Endpoint, requests: All, files: ClientFiles): Connection;
 }
 
+/** A reply with the parts that are not recorded. */
+export interface ReceivedReply extends Reply {
+  /** The URL of a redirect. */
+  readonly location?: string;
+  /** The headers of HTTP, by their names in lower case. */
+  readonly headers?: { readonly [name: string]: string | readonly string[] | undefined };
+}
+
 /** A connection to one node. It sends a request at most once. */
 export interface Connection {
-  /** Rejects with a DefiniteError if nothing was sent. `location` is the URL of a redirect. */
-  send(
-    request: Exchange["request"],
-    limits: Limits,
-  ): Promise<Reply & { readonly location?: string }>;
+  /** Rejects with a DefiniteError if nothing was sent. */
+  send(request: Exchange["request"], limits: Limits): Promise<ReceivedReply>;
   close(): void;
 }
 
@@ -222,6 +255,7 @@ export type Operands = {
   readonly value?: Json;
   readonly from?: Json;
   readonly to?: Json;
+  readonly context?: Json;
 } & { readonly [name in (typeof ID_NAMES)[number]]?: number };
 
 /**
@@ -256,7 +290,7 @@ export const fillText = (
   encode: (text: string) => string = String,
 ): string =>
   text.replace(
-    /\{(key|value|from|to|requestId|clientId|sequence)(Length)?\}/g,
+    /\{(key|value|from|to|context|requestId|clientId|sequence)(Length)?\}/g,
     (whole, name: keyof Operands, length?: string) => {
       const operand = operands[name];
       if (operand === undefined) return whole;
@@ -276,6 +310,7 @@ const SAMPLE_OPERANDS: Required<Operands> = {
   value: 0,
   from: 0,
   to: 0,
+  context: 0,
   requestId: 0,
   clientId: 0,
   sequence: 0,
@@ -299,7 +334,7 @@ export function fillJson(body: string, operands: { readonly [name: string]: Json
 }
 
 /** A reply with its parsed body, which is undefined if it is not JSON. */
-export interface ParsedReply extends Reply {
+export interface ParsedReply extends Omit<ReceivedReply, "location"> {
   readonly json: Json | undefined;
 }
 
@@ -327,6 +362,25 @@ export function followPointer(
     else member = undefined;
   }
   return member;
+}
+
+/**
+ * Every value in a document with its JSON pointer, in which the key is {key}. Outer values come
+ * first.
+ */
+export function listMembers(
+  json: Json,
+  key: string,
+  pointer = "",
+): readonly (readonly [string, Json])[] {
+  const members =
+    typeof json === "object" && json !== null ? Object.entries(json as JsonObject) : [];
+  const escape = (name: string): string =>
+    name.replaceAll("~", "~0").replaceAll("/", "~1").replaceAll(key, "{key}");
+  return [
+    [pointer, json],
+    ...members.flatMap(([name, member]) => listMembers(member, key, `${pointer}/${escape(name)}`)),
+  ];
 }
 
 /** Whether the reply fits any of the patterns. `key` fills their {key}. */

@@ -14,6 +14,8 @@ import { DefinitionError, formatSetting, type Mistake } from "../../database/smo
 import type { Survey } from "../../database/smoke-test/survey.js";
 import type { TemplateFields } from "../../database/templates/protocols.js";
 import type { TriedCluster } from "../doctor/try-database.js";
+import { describeOpen } from "./files.js";
+import { learnSiblings } from "./learn-siblings.js";
 import {
   chooseNodes,
   describeAnswers,
@@ -109,6 +111,14 @@ export async function learnReplies(
     learned = { ...learned, ...nodes };
     if (!sameJson(nodes.clientNodes ?? null, current.clientNodes ?? null)) continue;
 
+    // A cut may cost the cluster its leader, so no smoke test follows it.
+    learned = await addAcknowledgement(learned, survey, smokeTest);
+    const ofSiblings = await learnSiblings(survey);
+    for (const lesson of ofSiblings) {
+      if (lesson.correction === undefined) reasons.push(describeOpen(lesson).join("\n  "));
+      else correct(lesson, 0);
+    }
+
     const facts = [
       ...describeAnswers(answers, { ...definition, ...nodes }),
       ...reasons,
@@ -116,7 +126,7 @@ export async function learnReplies(
     ];
     const role = findOpenRole(answers, nodes, first);
     const open = role && { ...role, hint: survey.cluster.explainFiles?.(lines.join("\n")) };
-    return { learned: await addAcknowledgement(learned, survey, smokeTest), survey, facts, open };
+    return { learned, survey, facts, open };
   }
 }
 

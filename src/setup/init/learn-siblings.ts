@@ -1,0 +1,213 @@
+/**
+ * Finds out whether a store keeps concurrent writes side by side as siblings, where its replies have
+ * them, and whether a write must send a context back to replace them.
+ */
+
+import { isObject } from "../../../checker/base/json.js";
+import { formatList } from "../../../checker/base/text.js";
+import { sleep } from "../../../nemesis/timeout.js";
+import type { DatabaseDefinition } from "../../database/definition.js";
+import {
+  ask,
+  type Entry,
+  hasSucceeded,
+  type SentRequest,
+  shows,
+} from "../../database/smoke-test/attempt.js";
+import type { Mistake } from "../../database/smoke-test/mistake.js";
+import { Sender } from "../../database/smoke-test/sender.js";
+import { type Survey, VALUES } from "../../database/smoke-test/survey.js";
+import { addDefaults, type HttpTemplate } from "../../database/templates/http.js";
+import {
+  followEach,
+  generalizePointer,
+  hasSiblings,
+  listPlacesOfLists,
+  mayHaveSiblings,
+  NO_SIBLINGS,
+  readEach,
+} from "../../database/templates/siblings.js";
+import { isJsonTemplate } from "../../database/templates/template.js";
+import { decodeText } from "../../database/written-values.js";
+
+/** A write that waits for the other side is not awaited for longer than this. */
+const CUT_MS = 1000;
+/** How long the nodes get after the cut to exchange the two writes. */
+const EXCHANGE_MS = 2000;
+
+/**
+ * Lists what the definition lacks for siblings, with a correction where that is known. `survey` is of a
+ * smoke test that has passed. The cluster
+ * may need time to recover afterwards.
+ */
+export async function learnSiblings(survey: Survey): Promise<readonly Mistake[]> {
+  const { templates, definition } = survey;
+  if (templates === null || survey.rules("read").siblings === NO_SIBLINGS) return [];
+
+  const lesson = hasSiblings(survey.rules("read"))
+    ? null
+    : (findListOfOne(survey) ?? (await provokeSiblings(survey)));
+  const lessons = lesson === null ? [] : [lesson];
+  const { http } = definition;
+  const siblings = lesson?.correction ?? http?.read.siblings;
+  if (http === undefined || typeof siblings !== "string") return lessons;
+
+  const reading = { ...http, read: { ...http.read, siblings } };
+  return [...lessons, ...(await learnContext(survey, reading))];
+}
+
+/** A key that was written once has one version. If that comes in a list of its own, others may join it. */
+function findListOfOne(survey: Survey): Mistake | null {
+  const place = generalizePointer(survey.rules("read").value);
+  const isAlone = ({ reply, of }: SentRequest): boolean =>
+    followEach(reply?.json, place!, of.key).length === 1;
+  const read = place === null ? undefined : survey.shown.find(isAlone);
+  if (read === undefined) return null;
+
+  return describeSiblings(survey, read, place!, "a read returns its value in a list");
+}
+
+const describeSiblings = (
+  { templates }: Survey,
+  { lines }: SentRequest,
+  place: string,
+  problem: string,
+): Mistake => ({
+  field: [templates!.name, "read", "siblings"],
+  problem,
+  evidence: lines,
+  correction: place,
+  advice: `a write is not lost while it is among these versions; if they are something else, write siblings: ${NO_SIBLINGS}`,
+});
+
+/** Writes one key on both sides of a cut, and looks for a reply that has both values. */
+async function provokeSiblings(survey: Survey): Promise<Mistake | null> {
+  const { cluster, writers, readers } = survey;
+  const [one, other] = writers;
+  if (one === undefined || other === undefined) return null;
+
+  const { network } = cluster.system;
+  if (network === undefined) return null;
+
+  const first = survey.entryOf(one, "s");
+  const second = { ...first, writer: other, value: VALUES.second };
+  const links = survey.nodes
+    .filter((node) => node !== one)
+    .flatMap((node) => [[one, node] as const, [node, one] as const]);
+
+  // A write that fails for lack of a quorum is often stored nevertheless, so its outcome does not matter.
+  const sender = new Sender(survey, survey.definition, { timeoutMs: CUT_MS, needsReplies: true });
+  try {
+    await Promise.all(links.map(([from, to]) => network.cut(from, to)));
+    await sender.sendAll([ask("write", first), ask("write", second)]);
+  } finally {
+    await Promise.all(links.map(([from, to]) => network.heal(from, to)));
+  }
+
+  const findPlace = (read: SentRequest) => findPlaceOfBoth(survey, read, [first, second]);
+  const isConflict = (read: SentRequest): boolean =>
+    findPlace(read) !== undefined || read.reply?.status === 300;
+  const endMs = cluster.time.nowMs() + EXCHANGE_MS;
+  for (;;) {
+    const reads = await sender.sendAll(readers.map((node) => ask("read", first, node)));
+    const read = reads.find(isConflict);
+    if (read !== undefined) {
+      const problem = `after writes to ${one} and ${other} on two sides of a cut, a read returned several versions`;
+      const place = findPlace(read);
+      if (place !== undefined) return describeSiblings(survey, read, place, problem);
+
+      return {
+        field: [survey.templates!.name, "read", "siblings"],
+        problem: `${problem}, and kvtest cannot find their values`,
+        evidence: read.lines,
+        advice: "change the read so that it returns them as JSON, and say where in siblings",
+      };
+    }
+
+    const agree = reads.every(({ value }) => value !== undefined && value === reads[0]!.value);
+    if (agree || cluster.time.nowMs() >= endMs) return null;
+    await sleep(EXCHANGE_MS / 10, cluster.time);
+  }
+}
+
+/** The place of a list that has, together with the value that the definition reads, both values. */
+function findPlaceOfBoth(
+  survey: Survey,
+  { reply, of, value }: SentRequest,
+  entries: readonly Entry[],
+): string | undefined {
+  if (reply === null || !mayHaveSiblings(reply)) return undefined;
+
+  return listPlacesOfLists(reply, of.key).find((place) => {
+    const listed = readEach(survey.rules("read"), reply, place, of.key).map(decodeText);
+    return entries.every((entry) => listed.includes(entry.value) || value === entry.value);
+  });
+}
+
+/**
+ * If a second write leaves the first beside it, tries each member of the reply as the context, under the
+ * same name in the body of the write. The one with which a write replaces what was read is right.
+ */
+async function learnContext(survey: Survey, http: HttpTemplate): Promise<readonly Mistake[]> {
+  const { writer } = survey.kept[0]!.of;
+  const reader = survey.chooseReader(writer);
+  let keys = 0;
+
+  // Writes a new key twice, with a read after each write, and returns the last read.
+  const overwrite = async (tried: HttpTemplate): Promise<SentRequest> => {
+    const definition: DatabaseDefinition = { ...survey.definition, http: tried };
+    const sender = new Sender(survey, definition, { needsReplies: true });
+    const writeAndRead = async (entry: Entry): Promise<SentRequest> => {
+      const write = await sender.retry(ask("write", entry), hasSucceeded);
+      return hasSucceeded(write) ? sender.retry(ask("read", entry, reader), shows) : write;
+    };
+    const first = survey.entryOf(writer, `c${keys++}`);
+    await writeAndRead(first);
+    return writeAndRead({ ...first, value: VALUES.second });
+  };
+  const hasBoth = ({ reply, of }: SentRequest): boolean =>
+    reply !== null &&
+    readEach(http.read, reply, http.read.siblings!, of.key).some(
+      (value) => decodeText(value) === survey.entryOf(writer).value,
+    );
+
+  const blind = await overwrite(http);
+  if (!hasBoth(blind)) return [];
+
+  const problem = "a write without a context leaves the earlier version beside it";
+  const { body = "" } = addDefaults("write", http.write);
+  const members = isObject(blind.reply!.json) ? Object.keys(blind.reply!.json) : [];
+  const names = members.filter((name) => !http.read.siblings!.startsWith(`/${name}/`));
+  const canCarry = isJsonTemplate(body) && /^\s*\{\s*"/.test(body);
+  for (const name of canCarry ? names : []) {
+    const read = { ...http.read, context: `/${name}` };
+    const write = { ...http.write, body: addContext(body, name) };
+    const last = await overwrite({ ...http, read, write });
+    if (last.f !== "read" || !shows(last) || hasBoth(last)) continue;
+
+    const advice = `each write sends back the ${name} of the latest read of its key, which replaces the versions of that read`;
+    return [
+      { field: ["http", "read", "context"], problem, correction: read.context, advice },
+      { field: ["http", "write", "body"], problem, correction: write.body },
+    ];
+  }
+
+  const tried = canCarry && names.length > 0 ? `, also with ${formatList(names, "or")}` : "";
+  const advice =
+    "if the store takes a context, say in context where a reply has it (a JSON pointer or a header), and write {context} into the write";
+  return [
+    { field: ["http", "read", "context"], problem: problem + tried, evidence: blind.lines, advice },
+  ];
+}
+
+/** Puts the context into a JSON object: in the place of an example with its name, or else at the end. */
+function addContext(body: string, name: string): string {
+  const member = JSON.stringify(name);
+  const example = String.raw`(?:null|"[^"]*"|\{[^{}]*\}|\[[^[\]]*\])`;
+  const escaped = member.replaceAll(/[^\w"]/g, "\\$&");
+  const replaced = body.replace(
+    new RegExp(String.raw`(${escaped}\s*:\s*)${example}`),
+    "$1{context}",
+  );
+  return replaced === body ? body.replace(/\}\s*$/, `,${member}:{context}}`) : replaced;
+}

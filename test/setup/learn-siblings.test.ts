@@ -1,0 +1,108 @@
+import { expect, test } from "vitest";
+import type { DatabaseDefinition } from "../../src/database/definition.js";
+import type { ReachableCluster } from "../../src/database/reachable-cluster.js";
+import { inspectCluster } from "../../src/database/smoke-test/check-definition.js";
+import { learnReplies } from "../../src/setup/init/learn.js";
+import { type Reply, serveInMemory } from "../database/http-store.js";
+import { VirtualTime } from "../nemesis/virtual-time.js";
+
+interface Store {
+  /** The reply to a read of a key with these versions, the oldest first. */
+  readonly answer: (values: readonly string[], context: readonly number[]) => Reply;
+  /** Whether a write replaces only the versions in its context, and not all that its node has. */
+  readonly needsContext?: boolean;
+}
+
+/** Runs `init` on two nodes. A version that was written during a cut reaches the other node after it. */
+async function learn({ answer, needsContext = false }: Store) {
+  const time = new VirtualTime();
+  const cuts = new Set<string>();
+  let versions: { id: number; path: string; value: string; node: string }[] = [];
+  let count = 0;
+  const nodes = ["n1", "n2"].map((node) =>
+    serveInMemory(({ method, path, body }) => {
+      const held = versions.filter(
+        (one) => one.path === path && (cuts.size === 0 || one.node === node),
+      );
+      if (method === "GET") {
+        const ids = held.map(({ id }) => id);
+        const values = held.map(({ value }) => value);
+        return held.length === 0 ? [404] : answer(values, ids);
+      }
+
+      const { value, seen = [] } = JSON.parse(body) as { value: string; seen?: number[] };
+      const replaced = held.filter(({ id }) => !needsContext || seen.includes(id));
+      versions = [
+        ...versions.filter((one) => !replaced.includes(one)),
+        { id: count++, path, value, node },
+      ];
+      return [200];
+    }, node),
+  );
+  const network = {
+    cut: async (from: string, to: string) => void cuts.add(from + to),
+    heal: async (from: string, to: string) => void cuts.delete(from + to),
+    counters: async () => [],
+  };
+  const cluster: ReachableCluster = {
+    nodes,
+    time,
+    system: { targets: [], network },
+    endpointOf: (node) => nodes.find(({ name }) => name === node)!,
+    isResponding: async () => true,
+    killNow: () => undefined,
+    stop: async () => undefined,
+  };
+
+  const { signal } = new AbortController();
+  const smokeTest = (definition: DatabaseDefinition) =>
+    inspectCluster(cluster, { definition, cwd: ".", keyPrefix: `kvtest${count++}`, signal });
+  const http = { read: { path: "/{key}" }, write: { path: "/{key}", body: '{"value":"{value}"}' } };
+  const lesson = await time.advanceUntil(
+    learnReplies(smokeTest, { name: "carts", http }, { http }),
+  );
+  expect([cuts.size, lesson.open]).toEqual([0, null]);
+  return { ...lesson.learned.http!, facts: lesson.facts.join("\n") };
+}
+
+const orSingle =
+  (several: Store["answer"]): Store["answer"] =>
+  (values, context) =>
+    values.length === 1 ? [200, { value: values[0] }] : several(values, context);
+
+test.each<[string, Store["answer"], string | undefined]>([
+  ["always in a list", (values) => [200, { all: values.map((v) => ({ v })) }], "/all/*/v"],
+  ["as a bare list", (values) => [200, values], "/*"],
+  ["with status 300", orSingle((values) => [300, { values }]), "/values/*"],
+  ["with status 409", orSingle((values) => [409, { error: "conflict", values }]), "/values/*"],
+  ["in the place of the value", orSingle((value) => [200, { value }]), "/value/*"],
+  ["beside a winner", orSingle(([value, ...more]) => [200, { value, more }]), "/more/*"],
+  ["never", (values) => [200, { value: values.at(-1), nodes: [1, 2] }], undefined],
+  ["never, beside a version number", (values) => [200, [values.at(-1), 7]], undefined],
+])("init finds the siblings of a store that returns them %s", async (_, answer, siblings) => {
+  const { read } = await learn({ answer });
+  expect([read.siblings, read.context]).toEqual([siblings, undefined]);
+});
+
+test("init finds the context with which a write replaces the siblings", async () => {
+  const answer: Store["answer"] = (values, seen) => [200, { node: "n1", values, seen }];
+  const { read, write } = await learn({ answer, needsContext: true });
+  expect([read.siblings, read.context, write.body]).toEqual([
+    "/values/*",
+    "/seen",
+    '{"value":"{value}","seen":{context}}',
+  ]);
+});
+
+test("init says so if siblings pile up, and it finds no context", async () => {
+  const answer: Store["answer"] = (values, clock) => [200, { values, clock }];
+  const { read, facts } = await learn({ answer, needsContext: true });
+  expect(read.context).toBeUndefined();
+  expect(facts).toContain("leaves the earlier version beside it, also with clock");
+});
+
+test("init says so if it cannot read the siblings", async () => {
+  const { read, facts } = await learn({ answer: orSingle(() => [300, "Siblings:\n4v5x\n6zY2"]) });
+  expect(read.siblings).toBeUndefined();
+  expect(facts).toContain("several versions, and kvtest cannot find their values");
+});
