@@ -20,6 +20,7 @@ import { HIDDEN, hideInMessage } from "../core/secrets.js";
 import { findComposeFile, listNestedComposeFiles } from "../database/compose/compose.js";
 import type { DatabaseDefinition } from "../database/definition.js";
 import { DATABASES } from "../database/known/catalogue.js";
+import type { Quorum } from "../database/quorums.js";
 import { findTemplates, type TemplateFields } from "../database/templates/protocols.js";
 import { listShellLimits } from "../database/templates/shell.js";
 import { describeRunError } from "../harness/worker.js";
@@ -49,6 +50,7 @@ import {
 } from "../setup/init/files.js";
 import { learnReplies, UnacknowledgedWrites } from "../setup/init/learn.js";
 import { measureFailoverOf } from "../setup/init/measure-failover.js";
+import { listAllQuorums, proposeSweep } from "../setup/init/propose-sweep.js";
 import {
   findNpmSource,
   replaceSuite,
@@ -140,7 +142,7 @@ In a terminal it asks for what is missing. An earlier suite is renamed.`,
       }
 
       const usesNpm = findNpmSource(dir) !== null;
-      const { suite, steps, next, isOpen, addFailover } =
+      const { suite, steps, next, isOpen, addFailover, sweep } =
         flags.db === undefined ? await describeOwnStore(dir, flags) : describeBuiltIn(flags.db);
       const head = `# yaml-language-server: $schema=${locateOwnFile("dist/config.schema.json", dir)}\n`;
 
@@ -160,6 +162,7 @@ In a terminal it asks for what is missing. An earlier suite is renamed.`,
         ...(dir === "." ? [] : [`cd ${quoteArgument(dir)}`]),
         `npx kvtest run --nemesis ${await chooseFirstFaults(dir)}`,
         "npx kvtest ci",
+        ...(sweep === null ? [] : [sweep]),
         ...written.next,
       ];
       if (flags.workflow && !usesNpm) {
@@ -199,6 +202,7 @@ function describeBuiltIn(name: string) {
     steps: listSteps(definition),
     next: listMissing(definition),
     isOpen: false,
+    sweep: null,
     addFailover: null,
   };
 }
@@ -282,6 +286,8 @@ async function describeOwnStore(dir: string, givenFlags: InitFlags) {
   const countNodes = () =>
     (draft.compose ?? draft.nodes) === undefined ? Number(flags.nodes ?? 3) : null;
   let adoptions = 0;
+  let quorums: readonly Quorum[] = [];
+  let nodeCount = 0;
   let tried: TemplateFields = pasted.templates;
   const { clientNodes, writeNodes } = draft;
   const intended = { ...(clientNodes && { clientNodes }), ...(writeNodes && { writeNodes }) };
@@ -292,7 +298,9 @@ async function describeOwnStore(dir: string, givenFlags: InitFlags) {
     if (!source.ok) throw new UsageError("invalid options:", source.problems);
     return tryOut(
       withOptions(source.value, { nodes: draft.nodes === undefined ? flags.nodes : undefined }),
-      async (started, { definition }) => {
+      async (started, { definition, settings }) => {
+        quorums = listAllQuorums(definition, settings);
+        nodeCount = started.cluster.nodes.length;
         process.stderr.write(`trying ${flags.client ?? describeRequests(tried)}\n`);
         // If the smoke test fails, the error shows the requests as they have been corrected so far.
         const smokeTest: typeof started.smokeTest = (corrected) => {
@@ -393,6 +401,7 @@ async function describeOwnStore(dir: string, givenFlags: InitFlags) {
       ...(definition.writesUntilSnapshot === undefined ? [SNAPSHOT_STEP] : []),
     ],
     isOpen: open !== null,
+    sweep: proposeSweep(quorums, nodeCount, flags.expect),
   };
 }
 

@@ -7,7 +7,7 @@ import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import querystring from "node:querystring";
 import { parseEnv } from "node:util";
-import { mapValues } from "es-toolkit";
+import { mapValues, pickBy } from "es-toolkit";
 import { errorMessage, invalidValue } from "../../checker/base/text.js";
 import { isFolder, isOpen } from "../../nemesis/host/file-boundary.js";
 import {
@@ -31,6 +31,7 @@ import { listActionSteps } from "./actions.js";
 import { ANY_NODE, toLaunchTemplate } from "./after-start.js";
 import { translateCompose } from "./compose/compose.js";
 import type { DatabaseDefinition } from "./definition.js";
+import { listQuorums, setQuorums } from "./quorums.js";
 import type { HttpRequest } from "./templates/http.js";
 import { findTemplates } from "./templates/protocols.js";
 import { OPERATIONS } from "./templates/template.js";
@@ -53,8 +54,8 @@ export interface ExpandedDefinition {
 /**
  * Applies settings to a definition, and translates its Compose file.
  *
- * A setting fills {NAME} and the ${NAME} of a Compose file. Otherwise it is an environment
- * variable: of the nodes that have it, or of all nodes if it is declared, set by a Dockerfile, or
+ * A setting fills {NAME} and the ${NAME} of a Compose file. Otherwise it replaces the quorum of
+ * that name in requests, arguments and files, or it is an environment variable: of the nodes that have it, or of all nodes if it is declared, set by a Dockerfile, or
  * written in capitals.
  *
  * @param cwd the directory of the definition
@@ -89,11 +90,16 @@ export function expandDefinition(
   const translated = compose === undefined ? null : addServices(filled, compose, settings, cwd);
   if (translated?.ok === false) return translated;
   const {
-    definition = filled,
+    definition: withNodes = filled,
     variables = {},
     imageVariables = [],
     notes = [],
   } = translated?.value ?? {};
+
+  // A setting that fills no placeholder may name a quorum, as W does in "W":2.
+  const quorums = listQuorums(withNodes).map(({ name }) => name);
+  const ofQuorums = pickBy(settings, (_, name) => !used.has(name) && quorums.includes(name));
+  const definition = setQuorums(withNodes, ofQuorums);
 
   const tls = definition.tls && loadTls(definition.tls, cwd);
   if (tls?.ok === false) return tls;
@@ -105,10 +111,18 @@ export function expandDefinition(
   // The settings that fill no placeholder become environment variables.
   const inEnv = envs.flatMap((env) => Object.keys(env ?? {}));
   const unused = Object.entries(settings).filter(
-    ([name]) => !used.has(name) && !Object.hasOwn(variables, name),
+    ([name]) =>
+      !used.has(name) &&
+      !Object.hasOwn(variables, name) &&
+      (!quorums.includes(name) || inEnv.includes(name) || imageVariables.includes(name)),
   );
   const known = [
-    ...new Set([...Object.keys({ ...declared, ...variables }), ...inEnv, ...imageVariables]),
+    ...new Set([
+      ...Object.keys({ ...declared, ...variables }),
+      ...quorums,
+      ...inEnv,
+      ...imageVariables,
+    ]),
   ];
   const expected =
     known.length === 0 ? "the definition has no settings" : `expected one of ${known.join(", ")}`;

@@ -3,6 +3,7 @@
 import { basename } from "node:path";
 import { parseArgs } from "node:util";
 import { quote } from "shlex";
+import { isQuorum } from "../../database/quorums.js";
 import type { TemplateFields } from "../../database/templates/protocols.js";
 import { isJsonTemplate } from "../../database/templates/template.js";
 import type { TlsSettings } from "../../database/tls.js";
@@ -259,7 +260,7 @@ function readShell(lines: Pasted<string>): PastedTemplates {
 
 /**
  * Finds the words that may be a key or a value: not a flag, the name of a parameter, a placeholder,
- * or the length of the next word. With `hasPhrases`, words in quotes count as one.
+ * a quorum, or the length of the next word. With `hasPhrases`, words in quotes count as one.
  */
 function findWords(text: string, hasPhrases: boolean) {
   const phrase = hasPhrases ? `${PHRASE.source}|` : "";
@@ -269,6 +270,7 @@ function findWords(text: string, hasPhrases: boolean) {
   );
   return [...text.matchAll(token)]
     .map(({ 0: word, index }) => ({ word, index }))
+    .filter(({ word }, i, all) => !isQuorum(all[i - 1]?.word.replace(/^-+|=$/g, "") ?? "", word))
     .filter(({ word }) => !/^[-\\]|=$|^\{(?!(?:key|value|from|to)\})/.test(word))
     .filter(({ word }, i, all) => word !== String(all[i + 1]?.word.length));
 }
@@ -311,9 +313,13 @@ function markWords(lines: Pasted<string>, texts: Pasted<string>): Pasted<string>
       );
       if (chosen === undefined) throw new UnclearRequest(f, lines[f]!, name);
 
-      // A number before the word that equals its length becomes a placeholder too.
+      // A number before the word that equals its length becomes a placeholder too, unless it is a quorum.
       const length = new RegExp(String.raw`\b${chosen.word.length}(?=[\s:]+$)`);
-      const before = text.slice(0, chosen.index).replace(length, `{${name}Length}`);
+      const upToWord = text.slice(0, chosen.index);
+      const [, flag = "", number = ""] = /(\w[\w-]*)[ =](\d+)\s+$/.exec(upToWord) ?? [];
+      const before = isQuorum(flag, number)
+        ? upToWord
+        : upToWord.replace(length, `{${name}Length}`);
       const after = text.slice(chosen.index + chosen.word.length);
       text = `${before}{${name}}${after}`;
     };

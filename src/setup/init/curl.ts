@@ -8,6 +8,7 @@ import { split } from "shlex";
 import { isObject, type Json, parseJson } from "../../../checker/base/json.js";
 import { errorMessage, invalidValue } from "../../../checker/base/text.js";
 import { UsageError } from "../../core/usage-error.js";
+import { isQuorum } from "../../database/quorums.js";
 import type { HttpRequest, HttpTemplate } from "../../database/templates/http.js";
 import { fromBase64 } from "../../database/templates/template.js";
 import type { TlsSettings } from "../../database/tls.js";
@@ -136,6 +137,8 @@ interface Slot {
   readonly place: "segment" | "parameter" | "header" | "member" | "name" | "body";
   readonly name: string;
   readonly text: string;
+  /** Whether it belongs to a quorum, as both parts of "W":2 and of /w/2 do. It is then neither. */
+  readonly isQuorum?: boolean;
 }
 
 /** Replaces the slots for which `replace` returns a placeholder. */
@@ -190,7 +193,16 @@ function listSlots(request: CurlRequest): readonly Slot[] {
     slots.push(slot);
     return null;
   });
-  return slots;
+
+  // In a path, and among the names in JSON, a name comes just before its value.
+  const isValueOfQuorum = (i: number): boolean => {
+    const { place, name, text } = slots[i] ?? { name: "", text: "" };
+    const isAfterSegment = place === "segment" && slots[i - 1]?.place === "segment";
+    return isQuorum(isAfterSegment ? slots[i - 1]!.text : name, text);
+  };
+  const isNameOfQuorum = (i: number): boolean =>
+    isValueOfQuorum(i + 1) && (slots[i]!.place === "name" || slots[i + 1]!.place === "segment");
+  return slots.map((slot, i) => ({ ...slot, isQuorum: isValueOfQuorum(i) || isNameOfQuorum(i) }));
 }
 
 /** Puts a placeholder into the slot that has this index in `listSlots`. */
@@ -204,17 +216,25 @@ const has = ({ path, headers, body }: CurlRequest, placeholder: string): boolean
 
 /**
  * Takes the first test that any slot passes, and returns the index of the last such slot, or -1.
+ * A quorum passes no test.
  */
 const findSlot = (
   slots: readonly Slot[],
   tests: readonly ((slot: Slot, index: number) => boolean)[],
-): number => tests.map((test) => slots.findLastIndex(test)).find((index) => index >= 0) ?? -1;
+): number =>
+  tests
+    .map((test) => slots.findLastIndex((slot, index) => !slot.isQuorum && test(slot, index)))
+    .find((index) => index >= 0) ?? -1;
 
 const isNamedKey = ({ name }: Slot): boolean => /^(?:x-)?key$/i.test(name);
 /** Whether the slot is a member or a parameter whose text could be a key. */
-const isField = ({ place, text }: Slot): boolean =>
-  (place === "member" || place === "parameter") && !/^(?:null|true|false|)$/.test(text);
-const isSegment = ({ place }: Slot): boolean => place === "segment";
+const isField = (slot: Slot): boolean =>
+  (slot.place === "member" || slot.place === "parameter") &&
+  !slot.isQuorum &&
+  !/^(?:null|true|false|)$/.test(slot.text);
+const isSegment = (slot: Slot): boolean => slot.place === "segment" && !slot.isQuorum;
+/** A single digit is as likely to count nodes as to be a key, whatever its name. */
+const isDigit = ({ text }: Slot): boolean => /^\d$/.test(text);
 
 /** Something for each operation that the user has pasted. */
 export type Pasted<Request> = { readonly [f in "read" | "write"]: Request } & {
@@ -339,7 +359,9 @@ export function markRequests(
 
   const readSlots = listSlots(read);
   const writeSlots = listSlots(write);
-  const readKey = findKeyOfRead(read, readSlots, writeSlots);
+  const readKey = isKeyUnclear(readSlots, writeSlots)
+    ? -1
+    : findKeyOfRead(read, readSlots, writeSlots);
   const example = readSlots[readKey]?.text;
   if (!readsAllKeys(read, readSlots, writeSlots)) read = mark("read", read, readKey, "key");
 
@@ -379,7 +401,19 @@ export function markRequests(
 }
 
 const listSameText = (slots: readonly Slot[], { text }: Slot): readonly Slot[] =>
-  slots.filter((slot) => slot.text === text);
+  slots.filter((slot) => slot.text === text && !slot.isQuorum);
+
+/** Whether the path of the read ends like /kv/foo/2, where the word may be the key, and the digit a quorum. */
+function isKeyUnclear(readSlots: readonly Slot[], writeSlots: readonly Slot[]): boolean {
+  const [prefix, word, digit] = readSlots.filter(isSegment).slice(-3);
+  return (
+    prefix !== undefined &&
+    digit !== undefined &&
+    isDigit(digit) &&
+    listSameText(writeSlots, word!).length > 0 &&
+    !readSlots.some(({ name }) => KEY_NAME.test(name))
+  );
+}
 
 /** The index of the slot with the key in a read, or -1. The strongest evidence is tried first. */
 function findKeyOfRead(
@@ -389,15 +423,17 @@ function findKeyOfRead(
 ): number {
   const isInWrite = (slot: Slot): boolean => listSameText(writeSlots, slot).length > 0;
   const isSharedField = (slot: Slot): boolean => isField(slot) && isInWrite(slot);
+  // An option has the same name in both requests. So a text that they have under different names is the
+  // key, unless it is a number of nodes for reads and for writes.
+  const isRenamed = (slot: Slot): boolean =>
+    isSharedField(slot) && listSameText(writeSlots, slot).every(({ name }) => name !== slot.name);
   return findSlot(readSlots, [
     isNamedKey,
-    // An option has the same name in both requests. So a text that they have under different names
-    // is the key.
-    (slot) =>
-      isSharedField(slot) && listSameText(writeSlots, slot).every(({ name }) => name !== slot.name),
+    (slot) => isRenamed(slot) && !isDigit(slot),
     ({ name }) => KEY_NAME.test(name),
     ({ place }) => place === "body",
     (slot) => slot === readSlots.findLast(isSegment) && isInWrite(slot) && read.method === "GET",
+    isRenamed,
     (slot) =>
       isSharedField(slot) && readSlots.filter(isSharedField).every((shared) => shared === slot),
     isSegment,
@@ -414,9 +450,10 @@ function readsAllKeys(
   writeSlots: readonly Slot[],
 ): boolean {
   const named = writeSlots.find(isNamedKey)?.text;
+  const candidates = readSlots.filter((slot) => !slot.isQuorum);
   const hasPlace =
-    !readSlots.every(isSegment) ||
-    (readSlots.length > 1 && listSameText(writeSlots, readSlots.at(-1)!).length === 0);
+    !candidates.every(isSegment) ||
+    (candidates.length > 1 && listSameText(writeSlots, candidates.at(-1)!).length === 0);
   return (
     read.path !== "" &&
     named !== undefined &&
@@ -434,7 +471,7 @@ const findKeyOfWrite = (slots: readonly Slot[], example: string | undefined): nu
     ({ place, text }) =>
       place === "name" &&
       !VALUE_NAME.test(text) &&
-      slots.filter((slot) => slot.place === "name").length === 1,
+      slots.filter((slot) => slot.place === "name" && !slot.isQuorum).length === 1,
     isSegment,
   ]);
 
@@ -445,7 +482,8 @@ function findValueOfWrite(
   readSlots: readonly Slot[],
 ): number {
   const slots = listSlots(write);
-  const isFree = ({ text }: Slot): boolean => !text.includes("{key}");
+  const isFree = (slot: Slot): boolean => !slot.text.includes("{key}") && !slot.isQuorum;
+  const afterKey = slots.findIndex((slot, index) => index > keyIndex && !slot.isQuorum);
   const inBody = slots.filter(
     (slot) => isFree(slot) && (slot.place === "member" || slot.place === "body"),
   );
@@ -456,7 +494,7 @@ function findValueOfWrite(
     (slot) => inBody.length === 1 && slot === inBody[0],
     (slot) => onlyInWrite.length === 1 && slot === onlyInWrite[0],
     (slot, index) =>
-      write.body === "" && isFree(slot) && index === keyIndex + 1 && slot.place !== "header",
+      write.body === "" && isFree(slot) && index === afterKey && slot.place !== "header",
   ]);
 }
 

@@ -1,0 +1,39 @@
+/** Shows how to compare the quorums that a definition has. */
+
+import { sortBy, uniqBy } from "es-toolkit";
+import type { DatabaseDefinition } from "../../database/definition.js";
+import { countsCopies, isQuorum, listQuorums, type Quorum } from "../../database/quorums.js";
+
+/** The quorums in the requests, arguments, variables and settings of a definition whose nodes are final. */
+export function listAllQuorums(
+  definition: DatabaseDefinition,
+  settings: { readonly [name: string]: string },
+): readonly Quorum[] {
+  const variables = [definition, ...Object.values(definition.nodes ?? {})].flatMap(({ start }) =>
+    Object.entries((typeof start === "object" && start.env) || {}),
+  );
+  const named = [...Object.entries(settings), ...variables]
+    .filter(([name, value]) => isQuorum(name, value) && /^\d+$/.test(value))
+    .map(([name, value]) => ({ name, value: Number(value) }));
+  return uniqBy([...named, ...listQuorums(definition)], ({ name }) => name);
+}
+
+/**
+ * The command that varies each quorum from 1 to a majority of the nodes, or to its present value if that
+ * is larger. Returns null if there is nothing to vary. `expect` is what the user has said to `init`.
+ */
+export function proposeSweep(
+  quorums: readonly Quorum[],
+  nodeCount: number,
+  expect: string | undefined,
+): string | null {
+  const majority = Math.floor(nodeCount / 2) + 1;
+  const ranges = sortBy([...quorums], ["name"])
+    .filter((quorum) => !countsCopies(quorum) && Math.max(majority, quorum.value) > 1)
+    .map(({ name, value }) => `--set ${name}=1..${Math.max(majority, value)}`);
+  if (ranges.length === 0) return null;
+
+  // Without a word from the user, runs expect linearizability, which quorums alone do not give.
+  const goal = expect === undefined ? ["--expect fresh,durable"] : [];
+  return ["npx kvtest sweep", ...ranges, ...goal].join(" ");
+}
