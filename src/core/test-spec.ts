@@ -187,6 +187,8 @@ const nemesisFields = {
    * written, and it does not compare the replicas, so it says nothing about agreement and lost writes.
    */
   onlyMeasures: z.literal(true).exactOptional(),
+  /** Set if the load must stay far below what the database sustains, so that no latency is that of a queue. */
+  lightLoad: z.literal(true).exactOptional(),
   /**
    * The kinds that kvtest left out when it chose the faults, with the reasons. The field is absent
    * if the user chose the kinds.

@@ -4,7 +4,7 @@ import { isErrorOf, isRefusal } from "../../checker/history/outcome.js";
 import { homeOfThread } from "../core/client.js";
 import { countMissing } from "../core/log.js";
 import { PROBE_PREFIX, type ProbeClient, type Prober } from "./prober.js";
-import { LOAD_SHARE } from "./rate.js";
+import { findHighestRate, LOAD_SHARE } from "./rate.js";
 import type { ConnectedRun } from "./run-context.js";
 import { waitFor } from "./wait-for.js";
 
@@ -31,7 +31,8 @@ export async function measureRate(run: ConnectedRun, prober: Prober): Promise<nu
     }
   };
   const isEnough = ({ rate }: Round): boolean =>
-    LOAD_SHARE * rate >= (test.rate ?? 0) || signal.aborted;
+    (test.nemesis.lightLoad ? findHighestRate(test, rate) : LOAD_SHARE * rate) >=
+      (test.rate ?? 0) || signal.aborted;
 
   const measurePeriod = async (): Promise<Round> => {
     const startMs = time.nowMs();

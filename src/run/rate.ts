@@ -26,12 +26,23 @@ interface RateContext {
 
 /** The load takes at most this share of what the database sustained in the baseline. */
 export const LOAD_SHARE = 0.8;
+/** The same for a light load. In a simple queue, requests then take a third longer than alone, and not five times as long. */
+const LIGHT_LOAD_SHARE = 0.25;
+/** A light load is not lowered below this rate, at which a few seconds give enough operations for a median. */
+const LIGHT_RATE_MIN = 20;
 /** The requests per second and node of the load "few". */
 const FEW_REQUESTS = 15;
 /** The rate at the beginning of a recovery. It is high, so that a healthy database shows that at once. */
 const RECOVERY_RATE = 200;
 /** In a recovery the rate is halved at this interval, so that a backlog can be worked off. */
 export const BACK_OFF_MS = 1000;
+
+/** The highest rate that a test may have, if its database has sustained this many operations per second. */
+export function findHighestRate({ nemesis }: TestSpec, sustained: number): number {
+  const bearable = LOAD_SHARE * sustained;
+  const light = Math.max(LIGHT_RATE_MIN, LIGHT_LOAD_SHARE * sustained);
+  return Math.max(1, Math.floor(nemesis.lightLoad ? Math.min(light, bearable) : bearable));
+}
 
 export class RateController {
   /** The operations per second of the trials, or null for as many as possible. */
@@ -63,7 +74,7 @@ export class RateController {
     this.requestsAtOnce = Math.max(1, Math.floor(servedPerTimeout / 2));
 
     // A limit such as "p99 < 50ms" is a statement about the rate that the user asked for.
-    const highest = test.limits ? Infinity : Math.max(1, Math.floor(this.#bearable));
+    const highest = test.limits ? Infinity : findHighestRate(test, sustained ?? Infinity);
     this.usual = test.rate === null ? null : Math.min(test.rate, highest);
     if (this.usual !== test.rate) {
       observer.warning(
