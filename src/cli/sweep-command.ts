@@ -18,7 +18,15 @@ import { createDirectory, formatRunId } from "../directory/create-run.js";
 import { runSweep } from "../library/sweep.js";
 import { WALKING_TIME } from "../search/flags.js";
 import { SWEEP_FILES } from "../sweep/files.js";
-import { KEYS, MEASURING_TIME, planSweep, RATE, type SweepFlags, WORKLOAD } from "../sweep/plan.js";
+import {
+  KEYS,
+  MEASURING_TIME,
+  planSweep,
+  RATE,
+  RUNS,
+  type SweepFlags,
+  WORKLOAD,
+} from "../sweep/plan.js";
 import type { SweepReport } from "../sweep/report.js";
 import { describeSweep, formatSweepTable } from "../sweep/table.js";
 import type { WrittenSweep } from "../sweep/write-sweep.js";
@@ -41,7 +49,7 @@ interface Flags extends SweepFlags {
 export function sweepCommand(): Command {
   const command = new Command()
     .option("--for <time>", `how long the search runs (default: ${WALKING_TIME}; 0 if simulated)`)
-    .option("--runs <n>", "how often each setting is measured (default: 1)")
+    .option("--runs <n>", `how often each setting is measured (default: ${RUNS}; 1 if simulated)`)
     .option("--jobs <n>", "clusters of the search (default: as many as the machine has room for)")
     .option("--seed <n>", "seed of the first run of each setting")
     .option("--shard <k/n>", "run part k of n, such as 1/3, to search on several machines")
@@ -60,10 +68,12 @@ A sweep tests every combination of values for the options of kvtest run:
   --set WRITE_QUORUM=1..3    three settings of the database; also lists
 Without any of these, --mode leader and --mode quorum compare their quorums.
 
-First each setting gets the machine for --time-limit ${MEASURING_TIME} without faults. Real
-nodes get --rate ${RATE}, unless a flag or their definition names a rate.
+First each setting gets the machine for --time-limit ${MEASURING_TIME} without faults, in
+turns and --runs times. Without --rate, real nodes get ${RATE} operations per second
+or the rate of their definition, and less if they would have to queue.
+Latencies that are within their spreads do not differ.
 Then the search of kvtest ci runs over all settings, with the same faults unless
---nemesis names some. After --for, only what a recommendation lacks goes on.
+--nemesis names some. After --for, only the best setting so far is tested on.
 Ctrl-C prints the table so far, and the same command continues the sweep.
 The recommended setting meets what --expect says; by default that no
 acknowledged write is lost or missed by a read.
@@ -200,7 +210,7 @@ const formatLines = (lines: readonly string[]): string =>
   lines.map((line) => escapeInvisible(line.replaceAll("\u00a0", " "))).join("\n");
 
 function formatResult(report: SweepReport, dir: string, width: number): string {
-  const { title, sentences, setting } = report.recommendation;
+  const { title, sentences, setting, story } = report.recommendation;
   const label = "  not tested  ";
   const untested = abbreviateUntested(
     setting === null ? [] : report.settings[setting]!.untested,
@@ -211,6 +221,7 @@ function formatResult(report: SweepReport, dir: string, width: number): string {
     title,
     ...sentences.flatMap((text) => text.split("\n")).flatMap((line) => wrap(line, width)),
     ...untested.map((line, i) => (i === 0 ? label : "").padEnd(label.length) + line),
+    ...(story === undefined ? [] : [`  story       ${relativePath(join(story, "report.html"))}`]),
     `  page        ${relativePath(join(dir, SWEEP_FILES.page))}`,
     ...(report.interrupted ? [`  continue    ${report.command}`] : []),
   ]);

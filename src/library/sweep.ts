@@ -73,7 +73,7 @@ export interface Sweep<Name extends string = DatabaseName> extends SweptOptions<
 export interface RunSweepOptions extends CallOptions {
   /** How long the search runs, such as "2m". Default: "1m", or "0s" if simulated. */
   readonly for?: string;
-  /** How often each setting is measured. Default: 1. */
+  /** How often each setting is measured. Default: 3, or 1 if simulated. */
   readonly runs?: number;
   /** The number of clusters of the search. Default: as many as the machine has room for. */
   readonly jobs?: number;
@@ -86,7 +86,7 @@ export interface SettingResult
   extends Scored,
     Pick<
       SettingSummary,
-      "name" | "status" | "because" | "staleShare" | "read" | "write" | "survives"
+      "name" | "status" | "because" | "staleShare" | "read" | "write" | "requests" | "survives"
     > {
   /** Its values from `compare`, by the names of their options or settings. */
   readonly values: { readonly [name: string]: unknown };
@@ -251,7 +251,17 @@ function readSweep({
 }
 
 const describeSetting = (row: SettingSummary, compared: GivenOptions): SettingResult => ({
-  ...pick(row, ["name", "status", "because", "staleShare", "read", "write", "survives", "dirs"]),
+  ...pick(row, [
+    "name",
+    "status",
+    "because",
+    "staleShare",
+    "read",
+    "write",
+    "requests",
+    "survives",
+    "dirs",
+  ]),
   values: findValues(row.setting, compared),
   ...nameScores(row.properties),
 });

@@ -87,9 +87,20 @@ export interface RunSummary {
   /** Whether the database did not serve again after the faults. */
   readonly hasStalled: boolean;
   /** In a sweep: the crash or the lack of evidence that the run has, whatever its checks say. */
-  readonly problem?: { readonly status: Validity; readonly because: string };
-  /** In a sweep: its latencies, and whether the machine was too busy to run kvtest on time. */
-  readonly figures?: ByKind<Speed> & { readonly wasBusy: boolean };
+  readonly problem?: {
+    readonly status: Validity;
+    readonly because: string;
+    /** That of its defect, if it is one. */
+    readonly signature?: string;
+  };
+  /** In a sweep: its latencies, its requests, and whether the machine was too busy to run kvtest on time. */
+  readonly figures?: ByKind<Speed> & { readonly wasBusy: boolean; readonly requests: RequestCount };
+}
+
+/** How many requests were sent, and how many of them were refused, failed or got no answer. */
+export interface RequestCount {
+  readonly failed: number;
+  readonly total: number;
 }
 
 /** How fast the reads or the writes were. */

@@ -3,7 +3,7 @@
 export const SWEEP_FILES = {
   summary: "sweep.json",
   page: "sweep.html",
-  /** The first chart of the page: write latency, or throughput with `--rate max`. */
+  /** The first chart of the page: with a title. */
   chart: "chart.svg",
 } as const;
 

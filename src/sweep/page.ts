@@ -1,17 +1,20 @@
 /**
- * Renders a sweep: the recommendation, the table of the terminal with the details of each setting
+ * Renders a sweep: the recommendation, a grid if two options vary, the table of the terminal with the details of each setting
  * folded into its row, and each figure against the setting.
  */
 
 import { relative } from "node:path";
+import { groupBy } from "es-toolkit";
 import { formatCount } from "../../checker/base/text.js";
-import { formatArguments } from "../config/axes.js";
+import { formatLatency } from "../../checker/run/performance-text.js";
+import { formatArguments, formatSetting } from "../config/axes.js";
 import { capitalize, formatList } from "../diagnosis/format.js";
+import { LOST, STALE } from "../diagnosis/scorecard.js";
 import { type Content, EMPTY_HTML, type Html, html } from "../report/chart/html.js";
 import { renderChart } from "../report/chart/svg-chart.js";
 import { renderVerdictIcon } from "../report/chart/verdict-icon.js";
 import { renderExperimentPage, renderExperimentTable, renderSection } from "../report/runs-page.js";
-import { listSweepCharts } from "./charts.js";
+import { listAxes, listSweepCharts } from "./charts.js";
 import type { SweepReport } from "./report.js";
 import type { SettingSummary } from "./rows.js";
 import { findProperty, listColumns, listNotes } from "./table.js";
@@ -49,6 +52,8 @@ export async function renderSweep(report: SweepReport, dir: string): Promise<str
       html`<code>${formatArguments(report.fixed)}</code>`,
     ],
     sections: [
+      renderStory(report, dir),
+      renderGrid(report),
       renderSettings(report, dir),
       charts.length > 0
         ? renderSection(
@@ -68,10 +73,65 @@ export async function renderSweep(report: SweepReport, dir: string): Promise<str
   });
 }
 
+/** Links the story against the setting that comes closest, if none is recommended. */
+function renderStory({ settings, recommendation }: SweepReport, dir: string): Html {
+  const { closest, story } = recommendation;
+  if (closest === undefined || story === undefined) return EMPTY_HTML;
+  return html`<p><a href="${relative(dir, story)}/report.html">The story against ${settings[closest]!.name}</a></p>`;
+}
+
+/** The word that marks a setting, if the sweep has singled it out. */
+function findTag({ settings, recommendation }: SweepReport, one: SettingSummary): string | null {
+  const { setting, closest, isGuaranteed } = recommendation;
+  const index = settings.indexOf(one);
+  if (index === setting) return isGuaranteed ? "recommended" : "best, but unproven";
+  return index === closest && settings.length > 1 ? "closest" : null;
+}
+
+/** The columns that a cell of the grid repeats: what a setting gains, and what it costs. */
+const IN_GRID = [STALE, LOST, "write", "read", "failed requests", "survives"];
+
+const VERDICTS = { valid: "valid", invalid: "invalid", unknown: "no verdict" };
+
+/** Renders settings that differ in two options, such as R and W, with a row and a column for each value. */
+function renderGrid(report: SweepReport): Html {
+  const { settings } = report;
+  const axes = listAxes(settings);
+  const [down, across] = axes;
+  if (down === undefined || across === undefined || axes.length > 2) return EMPTY_HTML;
+
+  const columns = listColumns(report).filter(({ title }) => IN_GRID.includes(title));
+  const renderCell = (one: SettingSummary): Html => {
+    const tag = findTag(report, one);
+    const figures = columns.map(
+      ({ title, format }) => html`<dt>${title}</dt><dd>${format(one)}</dd>`,
+    );
+    const verdict = html`<span class="verdict ${one.status}">${renderVerdictIcon(one.status)} ${VERDICTS[one.status]}</span>`;
+    return html`<td${tag && html` class="framed"`}>${verdict}${tag && html` <mark>${tag}</mark>`}<dl>${figures}</dl></td>`;
+  };
+  const rows = down.values.map((value) => {
+    const cells = settings.filter(({ setting }) => setting[down.field] === value).map(renderCell);
+    return html`<tr><th scope="row">${formatSetting({ [down.field]: value })}</th>${cells}</tr>`;
+  });
+  const heads = across.values.map(
+    (value) => html`<th scope="col">${formatSetting({ [across.field]: value })}</th>`,
+  );
+
+  const table = html`<div class="scroll" tabindex="0" role="region" aria-label="Grid of the settings"><table class="grid"><thead><tr><td></td>${heads}</tr></thead><tbody>${rows}</tbody></table></div>`;
+  return renderSection(
+    "grid",
+    "The trade-off",
+    "A setting is valid if it has met what is expected.",
+    table,
+  );
+}
+
 function renderSettings(report: SweepReport, dir: string): Html {
   const columns = listColumns(report);
-  const { setting, isGuaranteed } = report.recommendation;
-  const tag = html` <mark>${isGuaranteed ? "recommended" : "best, but unproven"}</mark>`;
+  const renderTag = (one: SettingSummary): Content => {
+    const tag = findTag(report, one);
+    return tag && html` <mark>${tag}</mark>`;
+  };
 
   // A violation links to the report of its run.
   const renderCell = (
@@ -87,16 +147,16 @@ function renderSettings(report: SweepReport, dir: string): Html {
   const table = renderExperimentTable(
     "Settings",
     [{ title: "Setting" }, ...columns.map(({ title }) => ({ title: capitalize(title) }))],
-    report.settings.map((one, i) => [
-      html`<details><summary>${one.name}${i === setting ? tag : null}</summary>${renderDetails(one)}</details>`,
+    report.settings.map((one) => [
+      html`<details><summary>${one.name}${renderTag(one)}</summary>${renderDetails(one)}</details>`,
       ...columns.map((column) => renderCell(one, column)),
     ]),
   );
 
   const notes = [
     ...listNotes(report).map((note) => html`<li>${note}</li>`),
-    ...columns.map(({ title, legend }) =>
-      legend ? html`<li><b>${title}:</b> ${legend}</li>` : null,
+    ...Object.entries(groupBy(columns, ({ legend = "" }) => legend)).map(([legend, same]) =>
+      legend ? html`<li><b>${same.map(({ title }) => title).join(", ")}:</b> ${legend}</li>` : null,
     ),
   ];
   const content = html`${table}<ul class="plain note">${notes}</ul>`;
@@ -111,6 +171,10 @@ function renderDetails(setting: SettingSummary): Html {
     Guarantees: properties.flatMap(({ name, guarantee }) =>
       guarantee === null ? [] : [[name, guarantee] as const],
     ),
+    "Slowest 1 % (p99)": (["write", "read"] as const).flatMap((kind) => {
+      const p99 = setting[kind]?.p99;
+      return p99 && !p99.hasFewSamples ? [[kind, formatLatency(p99)] as const] : [];
+    }),
     "Nodes down": (survives?.tried ?? []).map(({ nodes, blocked }) => [
       nodes.join(", "),
       blocked ? `${blocked}s of some keys stop` : "reads and writes go on",

@@ -152,7 +152,7 @@ function testsAlike(one: SweepScope | undefined, other: SweepScope | undefined):
 }
 
 /**
- * Joins the records of the parts. The latency of a setting is the mean of all parts, so each machine must
+ * Joins the records of the parts. The latency of a setting is the median of all parts, so each machine must
  * weigh the same in every row. A part that lacks a measurement which another has therefore gives none.
  */
 export function joinParts(

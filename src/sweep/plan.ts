@@ -63,6 +63,8 @@ export const KEYS = "50";
 export const RATE = "100";
 /** For how long a setting is measured by default. At the default rate, that gives 150 writes. */
 export const MEASURING_TIME = "3s";
+/** How often a real setting is measured by default. The median of three is safe from one busy moment. */
+export const RUNS = 3;
 const PROBLEMS_MAX = 20;
 
 /** The mixes that a sweep leaves to a gate, because they take long and hardly depend on a quorum. */
@@ -162,7 +164,7 @@ export async function planSweep(
 ): Promise<PlannedSweep> {
   const problems: string[] = [];
   const {
-    runs = 1,
+    runs,
     jobs,
     seed: givenSeed,
     forMs: givenMs,
@@ -192,7 +194,8 @@ export async function planSweep(
     const refuse = (problem: string): void => {
       if (!refusals.has(problem)) refusals.set(problem, `${problem} (${formatSetting(values)})`);
     };
-    return planSetting(source, { index, values: hideInOptions(values), runs }, refuse) ?? [];
+    const wishes = { index, values: hideInOptions(values), runs, hasRate: "rate" in setting };
+    return planSetting(source, wishes, refuse) ?? [];
   });
   if (refusals.size > 0) {
     throw new UsageError("invalid options:", [...refusals.values()].slice(0, PROBLEMS_MAX));
@@ -222,7 +225,7 @@ export async function planSweep(
     fixed: hideInOptions(fixed),
     seed,
     part,
-    runs,
+    runs: Math.max(...settings.map(({ resolved }) => countRuns(resolved, runs))),
     jobs,
     forMs,
     database: uniq(tests.map(({ database }) => database.title ?? database.name)).join("; "),
@@ -259,13 +262,24 @@ function readSettings(flags: SweepFlags, sources: readonly TestSource[], problem
   return { axes, fixed: { ...Object.fromEntries(defaults), ...fixed } };
 }
 
+/** No other program disturbs a simulation, so once is enough. */
+const countRuns = ({ test }: ResolvedTest, given: number | undefined): number =>
+  given ?? (test.simulated ? 1 : RUNS);
+
 const needsRate = ({ test, loaded, database }: ResolvedTest): boolean =>
   !test.simulated && (loaded.options["rate"] ?? database.defaults["rate"]) === undefined;
+
+/** What the command says about a setting, besides the options of its test. */
+interface SettingWishes extends Pick<SettingScope, "index" | "values"> {
+  readonly runs: number | undefined;
+  /** Whether the command itself names a rate, which is then the load that the user wants to compare. */
+  readonly hasRate: boolean;
+}
 
 /** Returns null after it has passed the problems of the setting to `refuse`. */
 function planSetting(
   source: TestSource,
-  { index, values, runs }: { index: number; values: Setting; runs: number },
+  { index, values, runs, hasRate }: SettingWishes,
   refuse: (problem: string) => void,
 ): PlannedSetting | null {
   const resolve = (loaded: TestSource): ResolvedTest | null => {
@@ -292,10 +306,12 @@ function planSetting(
     name,
     share: 0,
     effects: [],
-    count: onlyMeasures ? runs : 1,
+    count: onlyMeasures ? countRuns(resolved, runs) : 1,
     draw(number: number) {
       const seeded = withSeed(whole, (test.seed + number) % 2 ** 32);
-      const nemesis = { ...seeded.test.nemesis, plainData: true, onlyMeasures } as const;
+      const lightLoad =
+        (onlyMeasures && !hasRate && !test.simulated && test.rate !== null) || undefined;
+      const nemesis = { ...seeded.test.nemesis, plainData: true, onlyMeasures, lightLoad } as const;
       // A limit on outages would be met without a fault, so the figures decide no limit.
       const limits = onlyMeasures ? undefined : whole.test.limits;
       return { resolved: { ...seeded, test: { ...seeded.test, nemesis, limits } } };

@@ -5,8 +5,10 @@ import type { CheckName } from "../../checker/judge.js";
 import { chooseJob, isNeeded, type ShareState, USUAL_TRIAL_MS } from "../gate/next-job.js";
 import { createJob, describeShares, type GatePlan } from "../gate/policy.js";
 import {
+  type ClusterState,
   type ClusterTest,
   countProgress,
+  findTimeLeft,
   type Job,
   type Policy,
   type SearchProgress,
@@ -20,7 +22,8 @@ import {
   type SearchRecord,
 } from "../search/records.js";
 import { nameShare, type PlannedSetting, type PlannedSweep, SHARES } from "./plan.js";
-import { isOfSurvival, listViolations, reviewRecords } from "./review.js";
+import { listBest } from "./recommendation.js";
+import { isOfSurvival, listViolations, nameFailure, reviewRecords } from "./review.js";
 import { judgeSweep, type SettingSummary } from "./rows.js";
 
 /** The verdict of a sweep is a row for each setting. */
@@ -34,15 +37,34 @@ export const createSweepPolicy = (sweep: PlannedSweep): Policy<readonly SettingS
     return { ...job, drawTest: (cluster) => fitTest(job.drawTest(cluster), job, sweep, state) };
   },
 
-  // Once a setting has crashed or hung, nobody waits for its other clusters.
-  isObsolete: (cluster, { records }) =>
-    cluster.isParked &&
-    listClusterRecords(records).some(
-      ({ group, summary }) => group === cluster.group && summary?.problem?.status === "invalid",
-    ),
+  isObsolete: (cluster, state) =>
+    waitsAfterFailure(cluster, state) || isOverdue(sweep, cluster, state),
 
   judge: (records) => judgeSweep(sweep, records),
 });
+
+/** Once a setting has crashed or hung, nobody waits for its other clusters. */
+const waitsAfterFailure = (cluster: ClusterState, { records }: SearchState): boolean =>
+  cluster.isParked &&
+  listClusterRecords(records).some(
+    ({ group, summary }) => group === cluster.group && summary?.problem?.status === "invalid",
+  );
+
+/**
+ * Whether the cluster would keep the sweep beyond its time, although its setting is refuted: it waits for
+ * its nodes, or runs a walk that only a pass would need.
+ */
+function isOverdue(sweep: PlannedSweep, cluster: ClusterState, state: SearchState): boolean {
+  const { job, group, isParked } = cluster;
+  const setting = sweep.settings[group!]!;
+  const share = setting.shares.find(({ name }) => name === job?.share);
+  const fillsColumn = job !== null && (isOfSurvival(setting, job) || share?.count !== undefined);
+  const goesOn = isParked || (job !== null && isNeeded(job) && !job.endsInTime);
+  if (sweep.isSimulated || fillsColumn || !goesOn) return false;
+
+  const isOver = findTimeLeft(state, planSearch(sweep, state.records).forMs) === 0;
+  return isOver && reviewRecords(setting, state.records).missed.length > 0;
+}
 
 /** The time of a sweep counts from the end of the last whole run before the walks. */
 function planSearch({ settings, forMs }: PlannedSweep, records: readonly SearchRecord[]): GatePlan {
@@ -102,18 +124,28 @@ export function chooseSweepJob(
   state: ShareState,
 ): JobLabel | null {
   const { simulated } = settings[0]!.resolved.test;
+  // A setting that does not start or has failed would do so again, and one that hangs may be about to.
+  const isWorthRunning = (_: string, i: number): boolean => {
+    const { failure, undecided } = reviewRecords(settings[i]!, state.records);
+    const figures = nameShare(settings[i]!, SHARES.figures);
+    const isWaiting = !simulated && state.running.some(({ job }) => job.share === figures);
+    return failure === undefined && undecided === undefined && !isWaiting;
+  };
   for (const stage of [SHARES.figures, SHARES.load]) {
     const names = settings.map((setting) => nameShare(setting, stage));
     const isBusy = state.running.some(
       ({ job, isParked }) => names.includes(job.share) && (simulated || !isParked),
     );
-    const job = isBusy && !simulated ? null : chooseWholeRun(names, state);
+    const job = isBusy && !simulated ? null : chooseWholeRun(names.filter(isWorthRunning), state);
     if (isBusy || job !== null) return job;
   }
   return chooseWalk(settings, state);
 }
 
-/** The settings take turns, so that a slow phase of the machine hits all alike. */
+/**
+ * The settings take turns, so that a slow phase of the machine hits all alike. Every second round goes
+ * backwards, so that a machine which gets ever slower favours none.
+ */
 function chooseWholeRun(
   names: string[],
   { shares, records, running }: ShareState,
@@ -130,7 +162,10 @@ function chooseWholeRun(
       count,
     }))
     .filter(({ number, count }) => number < count);
-  const [first] = sortBy(due, ["number"]);
+  const [first] = sortBy(due, [
+    "number",
+    ({ share, number }) => names.indexOf(share) * (number % 2 === 0 ? 1 : -1),
+  ]);
   return first ? { share: first.share, number: first.number } : null;
 }
 
@@ -139,14 +174,23 @@ const REFUTED_WEIGHT = 0.25;
 
 /**
  * The next walk. Each setting proposes the job that a gate of its own would run. What a row still lacks
- * comes first, and the rest of the time goes to the setting that is furthest behind. A setting that
- * is refuted needs no pass, so after that time its real nodes only show how many of them may be down.
+ * comes first, and the rest of the time goes to the setting that is furthest behind. Only the setting
+ * that is recommended needs a pass, so after that time the real nodes of all others only show how many of
+ * them may be down.
  */
 function chooseWalk(settings: readonly PlannedSetting[], state: ShareState): JobLabel | null {
-  const offers = settings.flatMap((setting) => {
+  const reviews = settings.map((setting) => reviewRecords(setting, state.records));
+  // A crash or a hang ends the walks of a setting. If all have the same, only walks can set them apart.
+  const failures = new Set(reviews.map(({ failed }) => failed && nameFailure(failed)));
+  const shareFailure = settings.length > 1 && failures.size === 1 && !failures.has(undefined);
+
+  const isOver = state.leftMs <= 0 && !settings[0]!.resolved.test.simulated;
+  const favourite = isOver ? findFavourite(settings, state) : undefined;
+
+  const offers = settings.flatMap((setting, i) => {
     const isOwn = state.subject === String(setting.index);
-    const { shares, records, missed, failure, undecided } = reviewRecords(setting, state.records);
-    if ((state.isFirst && !isOwn) || failure || undecided) return [];
+    const { shares, records, missed, failure, undecided } = reviews[i]!;
+    if ((state.isFirst && !isOwn) || (failure && !shareFailure) || undecided) return [];
 
     const isOpen = listOpenChecks(setting, state.records).length > 0;
     const running = state.running.filter(({ job }) =>
@@ -159,12 +203,13 @@ function chooseWalk(settings: readonly PlannedSetting[], state: ShareState): Job
       running,
       leftMs: isOpen ? state.leftMs : 0,
       subject: isOwn ? state.subject : null,
+      goesOn: shareFailure,
     });
     if (job === null) return [];
 
-    const isOver = state.leftMs <= 0 && !setting.resolved.test.simulated;
-    const endsInTime = missed !== undefined && !isOfSurvival(setting, job);
-    if (endsInTime && isOver) return [];
+    const endsInTime = shareFailure || (missed.length > 0 && !isOfSurvival(setting, job));
+    const isAwaited = setting === favourite || isOfSurvival(setting, job);
+    if (isOver && (endsInTime || !isAwaited)) return [];
 
     const usedMs =
       sumBy(listTrialRecords(records), ({ tookMs }) => tookMs) +
@@ -172,9 +217,34 @@ function chooseWalk(settings: readonly PlannedSetting[], state: ShareState): Job
       (isOwn ? 0 : USUAL_TRIAL_MS);
     // A cluster stays with its setting for as long as that lacks something, since a start takes time.
     const rank = isNeeded(job) ? Number(!isOwn) : 2;
-    return { job: { ...job, endsInTime }, rank, use: usedMs / (missed ? REFUTED_WEIGHT : 1) };
+    return {
+      job: { ...job, endsInTime },
+      rank,
+      use: usedMs / (missed.length > 0 ? REFUTED_WEIGHT : 1),
+    };
   });
   return sortBy(offers, ["rank", "use"])[0]?.job ?? null;
+}
+
+/** The setting that will be recommended unless its further walks refute it, or undefined if none can be. */
+function findFavourite(
+  settings: readonly PlannedSetting[],
+  state: ShareState,
+): PlannedSetting | undefined {
+  const rows = judgeSweep({ settings }, state.records);
+  const ended = new Set(listClusterRecords(state.records).map(({ cluster }) => cluster));
+  const canPass = ({ status }: SettingSummary, i: number): boolean => {
+    if (status !== "unknown") return status === "valid";
+
+    const { shares, records, undecided } = reviewRecords(settings[i]!, state.records);
+    const isWorking =
+      records.some(({ cluster }) => !ended.has(cluster)) ||
+      state.running.some(({ job }) => shares.some(({ name }) => name === job.share));
+    const alone = { shares, records, running: [], others: 0, leftMs: 0, subject: String(i) };
+    return undecided === undefined && (isWorking || chooseJob(alone) !== null);
+  };
+  const [best] = listBest(rows.filter(canPass), rows);
+  return best && settings[rows.indexOf(best)];
 }
 
 /** The checks of a setting that no run has violated yet. Its next cluster expects only these. */

@@ -1,12 +1,19 @@
 /** Chooses the setting that a sweep recommends, and says why. Pure. */
 
-import { groupBy, sortBy } from "es-toolkit";
+import { groupBy, sortBy, sumBy } from "es-toolkit";
 import { formatList } from "../../checker/base/text.js";
-import { quantile, sortNumbers } from "../../checker/quantile.js";
 import type { Validity } from "../../checker/verdict.js";
 import { LOST, STALE } from "../diagnosis/scorecard.js";
-import type { Speed } from "../search/records.js";
-import { findNeeded, isGuaranteed, type Property, type SettingSummary } from "./rows.js";
+import { failsLess, isFaster } from "./figures.js";
+import {
+  explainFlaws,
+  type Flaw,
+  findNeeded,
+  isGuaranteed,
+  LINEARIZABLE,
+  type Property,
+  type SettingSummary,
+} from "./rows.js";
 
 export interface Recommendation {
   /**
@@ -16,6 +23,10 @@ export interface Recommendation {
   readonly status: Validity;
   /** The index of the best valid setting, or null if there is none. */
   readonly setting: number | null;
+  /** If no setting is valid: the index of the one that comes closest, unless none has run. */
+  readonly closest?: number;
+  /** The folder of a run whose report tells the story against that setting, if there is one. */
+  readonly story?: string;
   /** Whether theory or the definition promises that it meets the goal. */
   readonly isGuaranteed: boolean;
   readonly title: string;
@@ -24,71 +35,35 @@ export interface Recommendation {
 }
 
 /**
- * Answers "which setting should I use?". Only valid settings are candidates. Those that guarantee the
- * goal come first, then those that survive the most failures, and of these the fastest. One in which
- * merely nothing was seen is never called safe.
+ * Answers "which setting should I use?". Only valid settings are candidates. One in which merely
+ * nothing was seen is never called safe.
  */
 export function recommendSetting(
   settings: readonly SettingSummary[],
   interrupted: boolean,
 ): Recommendation {
-  const listUnproven = (setting: SettingSummary): readonly Property[] =>
-    listGoal(setting).filter((one) => findNeeded(one) !== "limit" && !isGuaranteed(one, settings));
-
-  const ranks = settings
-    .filter(({ status }) => status === "valid")
-    .map((one) => ({
-      one,
-      unproven: listUnproven(one).length,
-      // A setting that needs a certain node comes after all that need none.
-      failures: -(one.survives?.count ?? 0) / (one.survives?.except ? 1000 : 1),
-      ms: (one.read?.p50.ms ?? 0) + (one.write?.p50.ms ?? Infinity),
-    }));
-  const [best, ...others] = sortBy(ranks, ["unproven", "failures", "ms"]);
   const expected = settings.map(listGoal).find(({ length }) => length > 0) ?? [];
   const goal =
     formatList(expected.map(({ name }) => WISHES.get(name) ?? name)) || "what is expected";
+  const valid = settings.filter(({ status }) => status === "valid");
+  const [chosen] = listBest(valid, settings);
+  if (chosen === undefined) return explainNone(settings, goal);
 
-  // The table shows why a setting is invalid, unless the reason is a crash or another promise.
-  const reasons = explainSettings(
-    settings.filter(
-      (one) => one.hasFailed || listGoal(one).every(({ status }) => status !== "invalid"),
-    ),
-  );
-  if (best === undefined) {
-    const isRefuted = settings.every(({ status }) => status === "invalid");
-    const title = reasons.length === 0 ? `No setting gives ${goal}` : "No setting is valid";
-    const hasViolation = settings.some(
-      ({ status, hasFailed }) => status === "invalid" && !hasFailed,
-    );
-    const advice = hasViolation ? ["To ask for less, name what you need with --expect."] : [];
-    return {
-      status: isRefuted ? "invalid" : "unknown",
-      setting: null,
-      isGuaranteed: false,
-      title: isRefuted ? title : "No recommendation",
-      sentences: [...explainSettings(settings), ...advice],
-    };
-  }
-
-  const { one: chosen } = best;
-  const isProven = best.unproven === 0;
+  const isProven = countUnproven(chosen, settings) === 0;
   const meaning = chosen.meaning === "" ? "" : ` (${chosen.meaning})`;
   const name = settings.length === 1 ? "It" : chosen.name + meaning;
   const guarantees = new Set(listGoal(chosen).flatMap(({ guarantee }) => guarantee ?? []));
-  const rivals = others.filter(
-    ({ unproven, failures }) => unproven === best.unproven && failures === best.failures,
-  );
-  const alike = rivals.filter(({ one }) => !isFaster(chosen, one)).map(({ one }) => one.name);
+  const rivals = settings.filter((one) => one !== chosen && one.status !== "invalid" && one.write);
+  const alike = rivals.filter((one) => listBest([chosen, one], settings).length === 2);
+  const others = formatList(alike.map((one) => one.name));
   const sentences = [
     isProven
       ? `${name} ${guarantees.size > 0 ? `guarantees ${goal}: ${[...guarantees].join(", and ")}` : `met ${goal}`}.`
       : `${name} is the best setting in which no violation of that was seen, which does not make it safe.`,
     isProven && chosen.assumes,
-    alike.length > 0 &&
-      `No clear difference in speed from ${formatList(alike)} was measured; try a longer --time-limit.`,
+    alike.length > 0 && `No difference in speed from ${others} was measured beyond the spread.`,
     interrupted && "The sweep was interrupted, so this may still be refuted.",
-    ...reasons,
+    ...explainSettings(settings.filter(needsReason)),
   ];
   return {
     status: interrupted ? "unknown" : "valid",
@@ -99,6 +74,118 @@ export function recommendSetting(
       : `Try ${chosen.name}, but no setting guarantees ${goal}`,
     sentences: sentences.filter((text) => typeof text === "string"),
   };
+}
+
+const countUnproven = (setting: SettingSummary, all: readonly SettingSummary[]): number =>
+  listGoal(setting).filter((one) => findNeeded(one) !== "limit" && !isGuaranteed(one, all)).length;
+
+/** The table shows why a setting is invalid, unless the reason is a crash or another promise. */
+const needsReason = (setting: SettingSummary): boolean =>
+  setting.hasFailed || listGoal(setting).every(({ status }) => status !== "invalid");
+
+/** A setting that needs a certain node comes after all that need none. */
+const rateSurvival = ({ survives }: SettingSummary): number =>
+  (survives?.count ?? 0) / (survives?.except ? 1000 : 1);
+
+const sumLatencies = ({ read, write }: SettingSummary): number =>
+  (read?.p50.ms ?? 0) + (write?.p50.ms ?? Infinity);
+
+type IsBetter = (one: SettingSummary, other: SettingSummary) => boolean;
+
+/**
+ * The best of the candidates, and those that do not differ from it. What they guarantee comes first, then
+ * the requests that fail without faults, the nodes that may be down, and the speed. Chance decides nothing:
+ * of those that are left, the first has the fewest failed requests, or else is the first of the sweep.
+ */
+export function listBest(
+  candidates: readonly SettingSummary[],
+  all: readonly SettingSummary[],
+): readonly SettingSummary[] {
+  const criteria: readonly IsBetter[] = [
+    (one, other) => countUnproven(one, all) < countUnproven(other, all),
+    (one, other) => failsLess(one.requests, other.requests),
+    (one, other) => rateSurvival(one) > rateSurvival(other),
+    (one, other) => one.write !== null && other.write === null,
+    (one, other) =>
+      sumLatencies(one) < sumLatencies(other) &&
+      (isFaster(one.write, other.write) || isFaster(one.read, other.read)),
+  ];
+  const best = criteria.reduce(
+    (left, isBetter) => left.filter((one) => !left.some((other) => isBetter(other, one))),
+    candidates,
+  );
+  return sortBy(best, [({ requests }) => requests.failed]);
+}
+
+/** Says what each setting lacks, and which comes closest. What all of them lack is said once. */
+function explainNone(settings: readonly SettingSummary[], goal: string): Recommendation {
+  const tested = settings.filter(({ properties, flaws }) => properties.length + flaws.length > 0);
+  const isShared = ({ name }: Flaw): boolean =>
+    tested.length > 1 && tested.every(({ flaws }) => flaws.some((flaw) => flaw.name === name));
+  const shared = tested[0]?.flaws.filter(isShared) ?? [];
+  const remaining = settings.map((one) => {
+    const own = one.flaws.filter((flaw) => !isShared(flaw));
+    return one.flaws.length === 0 ? one : { ...one, because: explainFlaws(own) };
+  });
+
+  const fewest = Math.min(...tested.map(weighFlaws));
+  const [closest] = listBest(
+    tested.filter((one) => weighFlaws(one) === fewest),
+    settings,
+  );
+  const isRefuted = settings.every(({ status }) => status === "invalid");
+  const title = settings.some(needsReason) ? "No setting is valid" : `No setting gives ${goal}`;
+  const every = tested.length < settings.length ? "Every setting that ran" : "Every setting";
+  return {
+    status: isRefuted ? "invalid" : "unknown",
+    setting: null,
+    closest: closest && settings.indexOf(closest),
+    story: closest?.flaws.find(({ example }) => example)?.example,
+    isGuaranteed: false,
+    title: isRefuted ? title : "No recommendation",
+    sentences: [
+      ...explainShared(shared, every),
+      ...explainSettings(remaining, shared.length > 0),
+      ...(closest && settings.length > 1 ? [describeClosest(closest)] : []),
+      ...(closest ? adviseOnLess(closest) : []),
+    ],
+  };
+}
+
+/** Linearizability counts for less, because a setting with stale reads lacks that too. */
+const weighFlaws = ({ flaws }: SettingSummary): number =>
+  sumBy(flaws, ({ name }) => (name === LINEARIZABLE ? 0.5 : 1));
+
+/** A crash is a bug with any setting. A violation is one only if some of the settings should prevent it. */
+function explainShared(shared: readonly Flaw[], every: string): readonly string[] {
+  const failures = shared.flatMap(({ failure }) => failure ?? []);
+  const names = shared.filter(({ failure }) => !failure).map(({ name }) => `"${name}"`);
+  const ofProperties = `${every} violated ${formatList(names)}. If one of them should prevent that, it is a bug of the store.`;
+  return [
+    ...failures.map(
+      (failure) => `${every} has the same failure, which is a bug of the store: ${failure}`,
+    ),
+    ...(names.length > 0 ? [ofProperties] : []),
+  ];
+}
+
+const describeClosest = ({ name, flaws }: SettingSummary): string =>
+  flaws.length === 0
+    ? `${name} comes closest: no run of it violated what is expected.`
+    : `${name} comes closest: it is the best of those with the fewest kinds of violation.`;
+
+/** The checks that `--expect` takes by their names, and that every table of registers has. */
+const PLAIN_CHECKS = ["fresh", "durable", "converges"];
+
+/** Names what could be expected instead. Nothing excuses a crash. */
+function adviseOnLess({ name, status, hasFailed, properties }: SettingSummary): readonly string[] {
+  const kept = PLAIN_CHECKS.filter((check) =>
+    properties.some(
+      (one) => one.checker === check && one.status !== "invalid" && one.answer !== "?",
+    ),
+  );
+  if (status !== "invalid" || hasFailed || kept.length === 0) return [];
+  return [`To ask only for what no run with ${name} has violated, use --expect ${kept.join()}.`];
 }
 
 /** What a part that is missing has found could refute any setting. `gaps` say what is wrong with the parts. */
@@ -119,25 +206,11 @@ const WISHES = new Map([
 ]);
 
 /** Says once for each reason which settings it keeps from being valid. */
-function explainSettings(settings: readonly SettingSummary[]): string[] {
+function explainSettings(settings: readonly SettingSummary[], isFurther = false): string[] {
   const explained = settings.filter(({ because }) => because !== "");
   return Object.entries(groupBy(explained, ({ because }) => because)).map(([reason, own]) => {
-    const verdict = own[0]!.status === "invalid" ? "Invalid" : "No verdict";
+    const invalid = isFurther ? "Besides," : "Invalid";
+    const verdict = own[0]!.status === "invalid" ? invalid : "No verdict";
     return `${verdict} with ${formatList(own.map(({ name }) => name))}: ${reason}`;
   });
-}
-
-/** Whether the reads or the writes of `one` are faster than those of `other` by more than chance. */
-const isFaster = (one: SettingSummary, other: SettingSummary): boolean =>
-  (["read", "write"] as const).some(
-    (kind) => boundMedian(one[kind], 1) < boundMedian(other[kind], -1),
-  );
-
-/**
- * The upper or the lower bound of a median, in ms. Whatever the distribution, the true median lies
- * within √n ranks of the median of n samples in 19 of 20 cases. Without samples it is not a number.
- */
-function boundMedian(speed: Speed | null, side: 1 | -1): number {
-  const sorted = sortNumbers(speed?.mediansMs ?? []);
-  return sorted.length < 5 ? Number.NaN : quantile(sorted, 0.5 + side / Math.sqrt(sorted.length));
 }

@@ -8,7 +8,7 @@ import { judgeSweep, type SettingSummary } from "./rows.js";
 /** The content of `sweep.json`. */
 export interface SweepReport extends Omit<SweepScope, "settings"> {
   /** The version of this format. */
-  readonly format: 7;
+  readonly format: 8;
   /** When the sweep began, in ISO 8601. */
   readonly startedAt: string;
   /** Whether it was stopped before its end. */
@@ -38,7 +38,7 @@ export function reportSweep(scope: SweepScope, state: SweepState): SweepReport {
   const gaps = merged?.gaps ?? [];
   const settings = judgeSweep(scope, records);
   return {
-    format: 7,
+    format: 8,
     startedAt,
     interrupted,
     merged,

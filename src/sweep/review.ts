@@ -30,10 +30,12 @@ export interface Review {
   readonly records: readonly SearchRecord[];
   /** The clusters that have run a whole test. */
   readonly wholeRuns: readonly ClusterRecord[];
-  /** Why it cannot be recommended, whatever else it shows. */
-  readonly missed: Score | undefined;
+  /** The violations for which it cannot be recommended, whatever else it shows. */
+  readonly missed: readonly Score[];
   /** Its first crash or hang. */
   readonly failure: RunSummary["problem"];
+  /** The cluster that has shown it. */
+  readonly failed: ClusterRecord | undefined;
   /** A whole run that says why walks would be in vain, as when the nodes do not start. */
   readonly undecided: ClusterRecord | undefined;
 }
@@ -96,16 +98,21 @@ export function reviewRecords(setting: SettingScope, all: readonly SearchRecord[
   );
 
   const wholeRuns = clusters.filter(({ whole }) => whole !== undefined);
-  const problems = clusters.map(({ summary }) => summary?.problem);
+  const failed = clusters.find(({ summary }) => summary?.problem?.status === "invalid");
   return {
     shares: shares.filter((share) => isDue(setting, share, own)),
     records,
     wholeRuns,
-    missed: violated.find((score) => isNeeded(setting, score)),
-    failure: problems.find((problem) => problem?.status === "invalid"),
+    missed: violated.filter((score) => isNeeded(setting, score)),
+    failure: failed?.summary!.problem,
+    failed,
     undecided: wholeRuns.find((one) => one.status === "unknown" && listViolated(one).length === 0),
   };
 }
+
+/** What the crash or the hang of a cluster has in common with others of its kind. */
+export const nameFailure = ({ summary }: ClusterRecord): string =>
+  summary!.problem!.signature ?? summary!.problem!.because;
 
 /** Says why the trials of a cluster do not count, if they do not. `violated` is what any run has refuted. */
 function findDoubt(

@@ -1,8 +1,8 @@
 /** The row of a setting, for `sweep.json`, the page and the terminal. It depends on its own records only. Pure. */
 
-import { meanBy, sumBy, uniqBy } from "es-toolkit";
+import { sortBy, sumBy, uniqBy } from "es-toolkit";
+import { formatList } from "../../checker/base/text.js";
 import type { Untested } from "../../checker/run/completion.js";
-import type { LatencyValue, OperationKind } from "../../checker/run/performance-details.js";
 import { toValidity, type Validity } from "../../checker/verdict.js";
 import type { Setting } from "../config/axes.js";
 import { parseExpectation } from "../core/expectation.js";
@@ -14,9 +14,10 @@ import {
   keepSettled,
   listClusterRecords,
   listTrialRecords,
+  type RequestCount,
   type SearchRecord,
-  type Speed,
 } from "../search/records.js";
+import { type JoinedSpeed, joinRequests, joinSpeeds } from "./figures.js";
 import type { SettingScope, SweepScope } from "./plan.js";
 import {
   findSurvival,
@@ -25,11 +26,14 @@ import {
   isOfSurvival,
   listClusters,
   listScores,
+  nameFailure,
   type Review,
   reviewRecords,
   type Survival,
   violates,
 } from "./review.js";
+
+export const LINEARIZABLE = "linearizable";
 
 /** A row of the scorecard, for all runs of a setting. `isExpected` says whether it is part of the goal. */
 export interface Property extends Score {
@@ -38,6 +42,16 @@ export interface Property extends Score {
   /** The guarantee that a run has refuted, if there is one. */
   readonly broken?: string;
   /** The folder of a run that violates it. */
+  readonly example?: string;
+}
+
+/** Something that the runs of a setting have shown, and that keeps it from being recommended. */
+export interface Flaw {
+  /** The name of a violated property, or the signature of a crash or a hang. */
+  readonly name: string;
+  /** For a crash or a hang: what happened, as a sentence. */
+  readonly failure?: string;
+  /** The folder of a run whose report tells its story. */
   readonly example?: string;
 }
 
@@ -54,16 +68,20 @@ export interface SettingSummary {
   readonly because: string;
   /** Whether that is a crash or a hang, which no column shows. */
   readonly hasFailed: boolean;
+  /** The evidence against it: a crash or a hang, then what it violates of the goal, and then of other promises. */
+  readonly flaws: readonly Flaw[];
   readonly properties: readonly Property[];
   /** The share of stale reads under the load without faults. Like the next three, it is null if it was not measured. */
   readonly staleShare: number | null;
-  readonly read: Speed | null;
-  readonly write: Speed | null;
+  readonly read: JoinedSpeed | null;
+  readonly write: JoinedSpeed | null;
   readonly survives: Survival | null;
   /** What has kept the latest walk from showing how many nodes may be down, if anything has. */
   readonly obstacle?: string | null;
   /** The reads on which `staleShare` rests. */
   readonly reads: { readonly stale: number; readonly total: number };
+  /** The requests of the load without faults. */
+  readonly requests: RequestCount;
   /** Whether the machine was too busy while the latencies were measured. */
   readonly wasBusy: boolean;
   /** A sentence on what its guarantees rest on, if they need anything special. */
@@ -75,7 +93,7 @@ export interface SettingSummary {
 
 /** The verdict of a sweep: a row for each setting. The records may be those of several parts. */
 export const judgeSweep = (
-  { settings }: SweepScope,
+  { settings }: Pick<SweepScope, "settings">,
   records: readonly SearchRecord[],
 ): readonly SettingSummary[] => settings.map((setting) => summarizeSetting(setting, records));
 
@@ -107,7 +125,8 @@ function summarizeSetting(setting: SettingScope, all: readonly SearchRecord[]): 
   );
 
   const expected = properties.filter(({ isExpected }) => isExpected);
-  const against = explainViolation(review, expected);
+  const flaws = listFlaws(review, properties);
+  const against = flaws.length === 0 ? undefined : explainFlaws(flaws);
   const doubt = lack ?? setting.untestedPromise ?? explainOpenGoal(expected);
   return {
     name: setting.name,
@@ -118,6 +137,7 @@ function summarizeSetting(setting: SettingScope, all: readonly SearchRecord[]): 
     status: toValidity({ isViolated: against !== undefined, isUndecided: doubt !== undefined }),
     because: against ?? doubt ?? "",
     hasFailed: review.failure !== undefined,
+    flaws,
     properties,
     ...joinFigures(measuring),
     survives: findSurvival(setting, all),
@@ -143,7 +163,7 @@ function explainLack(
   const isUnfinished =
     wholeRuns.length < sumBy(setting.shares, ({ count = 0 }) => count) ||
     missing?.nextStep === "the-run-was-interrupted" ||
-    (missed !== undefined && missing !== undefined);
+    (missed.length > 0 && missing !== undefined);
   if (isUnfinished) return "The sweep ended before it was tested.";
 
   return search?.status === "unknown" ? (missing ?? search.deciding[0])?.because : undefined;
@@ -186,16 +206,31 @@ const speaksOf = (cluster: ClusterRecord, name: string): boolean =>
       score.name === name && (score.status === "valid" || cluster.summary!.proven !== "invalid"),
   );
 
-/** States the evidence against a setting, if there is any. A violation of the goal comes before another. */
-function explainViolation(
-  { failure, missed }: Review,
-  expected: readonly Property[],
-): string | undefined {
-  if (failure !== undefined) return failure.because;
-  if (missed === undefined) return undefined;
+function listFlaws({ failed, missed }: Review, properties: readonly Property[]): readonly Flaw[] {
+  // A stale read is not linearizable either, which need not be said.
+  const names = new Set(missed.map(({ name }) => name));
+  if (names.has(STALE)) names.delete(LINEARIZABLE);
+  const violated = properties.filter(({ name }) => names.has(name));
+  const ofProperties = sortBy(violated, [({ isExpected }) => Number(!isExpected)]).map(
+    ({ name, example }) => ({ name, example }),
+  );
+  if (failed === undefined) return ofProperties;
 
-  const violated = expected.find(({ status }) => status === "invalid") ?? missed;
-  return `A run violated "${violated.name}".`;
+  const { problem, dir } = failed.summary!;
+  return [
+    { name: nameFailure(failed), failure: problem!.because, example: dir ?? undefined },
+    ...ofProperties,
+  ];
+}
+
+/** States evidence against a setting in whole sentences. */
+export function explainFlaws(flaws: readonly Flaw[]): string {
+  const names = flaws.filter(({ failure }) => failure === undefined).map(({ name }) => `"${name}"`);
+  const ofProperties = `${names.length > 1 ? "Runs" : "A run"} violated ${formatList(names)}.`;
+  return [
+    ...flaws.flatMap(({ failure }) => failure ?? []),
+    ...(names.length > 0 ? [ofProperties] : []),
+  ].join(" ");
 }
 
 /** Says why the runs do not show that the goal is met, if they do not. */
@@ -222,37 +257,21 @@ function listUntested(
 /** The figures of the runs without faults. */
 function joinFigures(
   measuring: readonly ClusterRecord[],
-): Pick<SettingSummary, "staleShare" | "reads" | "read" | "write" | "wasBusy"> {
+): Pick<SettingSummary, "staleShare" | "reads" | "read" | "write" | "requests" | "wasBusy"> {
   const { among = 0, total = 0 } = joinScores(STALE, measuring.map(listScores));
+  const figures = measuring.flatMap(({ summary }) => summary!.figures ?? []);
   return {
     staleShare: total >= READS_MIN ? among / total : null,
     reads: { stale: among, total },
-    read: joinSpeeds(measuring, "read"),
-    write: joinSpeeds(measuring, "write"),
-    wasBusy: measuring.some(({ summary }) => summary!.figures?.wasBusy),
+    read: joinSpeeds(figures.flatMap(({ read }) => read ?? [])),
+    write: joinSpeeds(figures.flatMap(({ write }) => write ?? [])),
+    requests: joinRequests(figures.map(({ requests }) => requests)),
+    wasBusy: figures.some(({ wasBusy }) => wasBusy),
   };
 }
 
 /** As many reads as a median needs. With fewer, a share is not given. */
 const READS_MIN = 10;
-
-/** The means of the runs. Returns null if one of them has too few operations for a median. */
-function joinSpeeds(clusters: readonly ClusterRecord[], kind: OperationKind): Speed | null {
-  const speeds = clusters.flatMap(({ summary }) => summary!.figures?.[kind] ?? []);
-  if (speeds.length === 0 || speeds.some(({ p50 }) => p50.hasFewSamples)) return null;
-
-  const join = (name: "p50" | "p99"): LatencyValue => ({
-    ms: meanBy(speeds, (speed) => speed[name].ms),
-    isLowerBound: speeds.some((speed) => speed[name].isLowerBound),
-    hasFewSamples: speeds.some((speed) => speed[name].hasFewSamples),
-  });
-  return {
-    p50: join("p50"),
-    p99: join("p99"),
-    throughput: meanBy(speeds, ({ throughput }) => throughput),
-    mediansMs: speeds.flatMap(({ mediansMs }) => mediansMs),
-  };
-}
 
 /** A promise that one setting has broken is worth nothing for the others. */
 export const isGuaranteed = ({ guarantee }: Property, all: readonly SettingSummary[]): boolean =>

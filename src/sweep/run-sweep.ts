@@ -5,19 +5,21 @@
 
 import { mkdirSync } from "node:fs";
 import { join } from "node:path";
-import { once, pick } from "es-toolkit";
+import { once, pick, sumBy } from "es-toolkit";
 import { findDetails } from "../../checker/checks.js";
 import { isEvidence } from "../../checker/judge.js";
 import type { KindFigures } from "../../checker/run/performance-details.js";
 import { wasMachineBusy } from "../../checker/run/performance-text.js";
 import { formatArguments } from "../config/axes.js";
 import { type RunObserver, SILENT_OBSERVER } from "../core/observer.js";
+import { nameSignature } from "../diagnosis/signature.js";
 import { CLUSTERS_DIR } from "../directory/files.js";
 import { requireResourcesOfAll } from "../harness/requirements.js";
 import type { FinishedRun } from "../run/result.js";
 import type { Job, SearchProgress } from "../search/policy.js";
 import {
   listClusterRecords,
+  type RequestCount,
   type RunSummary,
   type SearchRecord,
   type Speed,
@@ -26,11 +28,13 @@ import { openResultsFile } from "../search/results-file.js";
 import { runSearch } from "../search/search.js";
 import { summarizeRun } from "../search/summary.js";
 import { limitJobs, withRunner } from "../search/workers.js";
+import { CommonLoad } from "./common-load.js";
 import { SWEEP_RESULTS } from "./files.js";
 import { describeScope, listRecords, type SweepLine } from "./parts.js";
-import { nameShare, type PlannedSweep, SHARES } from "./plan.js";
+import { nameShare, type PlannedSweep, type SettingScope, SHARES } from "./plan.js";
 import { createSweepPolicy, describeProgress, runsAlone } from "./policy.js";
 import { reportSweep, type SweepReport } from "./report.js";
+import { isMeasuring } from "./review.js";
 import { type WrittenSweep, writeSweep } from "./write-sweep.js";
 
 export interface SweepControls {
@@ -88,6 +92,7 @@ export async function runPlannedSweep(
   const showFigures = once(
     () => hasResults() && !signal.aborted && controls.onMeasured?.(report()),
   );
+  const load = new CommonLoad();
   // The job that has the machine to itself.
   let alone: Job | null = null;
 
@@ -123,17 +128,27 @@ export async function runPlannedSweep(
       onRecord(record) {
         records.push(record);
         append(record);
+        const why = explainEarlyEnd(settings[record.group!]!, record);
+        // With one setting, the sweep ends now and says the same.
+        if (why !== undefined && settings.length > 1) observer.warning(why);
       },
-      runCluster(resolved, given, job) {
+      runCluster(planned, given, job) {
         const setting = settings[job.group!]!;
         if (job.label.share !== nameShare(setting, SHARES.figures)) showFigures();
         alone = runsAlone(job, plan) ? job : null;
-        if (alone) controls.onRun?.(`${setting.name} (${setting.index + 1} of ${settings.length})`);
+        if (alone) controls.onRun?.(describeRun(plan, job));
 
-        const own = observeCluster(job, given.observer!);
+        const own: Partial<RunObserver> = {
+          ...observeCluster(job, given.observer!),
+          ...(planned.test.nemesis.lightLoad && {
+            measured: (found) => load.note(setting.values, found),
+          }),
+        };
+        const { resolved, baseline } = load.fit(setting.values, planned);
+        const measured = { ...given.measured, baseline };
         return runner.run(
           resolved,
-          { ...given, out: clusters, isAdditional: true, observer: own },
+          { ...given, measured, out: clusters, isAdditional: true, observer: own },
           true,
         );
       },
@@ -146,6 +161,22 @@ export async function runPlannedSweep(
 
   observer.phase("done", dir);
   return writeSweep(report(), dir, controls);
+}
+
+/** Says that a setting is left out, if this is the record of a measurement in which it did not run. */
+function explainEarlyEnd(setting: SettingScope, record: SearchRecord): string | undefined {
+  const hasNotRun = record.kind === "cluster" && isMeasuring(setting, record) && !record.summary;
+  return hasNotRun && !record.wasInterrupted
+    ? `${setting.name} cannot be tested, so it is left out: ${record.because}`
+    : undefined;
+}
+
+/** Such as `W=2 (2 of 5)`, or `W=2 (2 of 5), round 1 of 3`. */
+function describeRun({ settings, runs }: PlannedSweep, { group, label }: Job): string {
+  const setting = settings[group!]!;
+  const hasRounds = runs > 1 && label.share === nameShare(setting, SHARES.figures);
+  const round = hasRounds ? `, round ${label.number + 1} of ${runs}` : "";
+  return `${setting.name} (${setting.index + 1} of ${settings.length})${round}`;
 }
 
 /** What a sweep keeps of a run. It measures nothing itself: the figures are those of the verdict. */
@@ -161,18 +192,30 @@ function summarizeWithFigures(run: FinishedRun): RunSummary {
   );
   const worst = lacking.find(({ status }) => status === "invalid") ?? lacking[0];
   const details = findDetails(verdicts, "statistics");
+  const [finding] = worst?.findings ?? [];
   return {
     ...summarizeRun(run),
-    problem: worst && { status: worst.status, because: worst.because },
+    problem: worst && {
+      status: worst.status,
+      because: worst.because,
+      signature: finding && nameSignature(finding),
+    },
     figures: details
       ? {
           read: selectSpeed(details.read),
           write: selectSpeed(details.write),
           wasBusy: wasMachineBusy(details),
+          requests: countRequests([details.read, details.write].filter((kind) => kind !== null)),
         }
       : undefined,
   };
 }
+
+/** A compare-and-set that finds another value, or a transaction that meets a conflict, has not failed. */
+const countRequests = (kinds: readonly KindFigures[]): RequestCount => ({
+  failed: sumBy(kinds, ({ fail, rejected, info }) => fail - rejected + info),
+  total: sumBy(kinds, ({ ok, fail, info }) => ok + fail + info),
+});
 
 function selectSpeed(figures: KindFigures | null): Speed | null {
   if (!figures?.latency) return null;

@@ -10,17 +10,25 @@ import {
   formatTable,
   wrap,
 } from "../../checker/base/text.js";
-import { formatLatency } from "../../checker/run/performance-text.js";
 import { formatSetting } from "../config/axes.js";
 import { STALE } from "../diagnosis/scorecard.js";
+import { formatSpeed } from "./figures.js";
 import type { SweepReport } from "./report.js";
-import { findNeeded, isGuaranteed, type Property, type SettingSummary } from "./rows.js";
+import {
+  findNeeded,
+  isGuaranteed,
+  LINEARIZABLE,
+  type Property,
+  type SettingSummary,
+} from "./rows.js";
 
 export interface SweepColumn {
   readonly title: string;
   readonly format: (setting: SettingSummary) => string;
   /** What it says, unless the title is enough. */
   readonly legend?: string;
+  /** Set if it has the answer of a check. */
+  readonly isProperty?: boolean;
   /** Set if the load without faults is enough to fill it. */
   readonly isFigure?: boolean;
 }
@@ -43,6 +51,16 @@ export function describeSweep({ settings, fixed, database, faults, merged }: Swe
 export const findProperty = ({ properties }: SettingSummary, name: string): Property | undefined =>
   properties.find((one) => one.name === name);
 
+const NOT_REFUTED = "not refuted";
+
+/** Violations of linearizability can be rare, so runs without one do not show that a setting has it. */
+function formatLinearizable(setting: SettingSummary, all: readonly SettingSummary[]): string {
+  const property = findProperty(setting, LINEARIZABLE);
+  if (property === undefined) return "?";
+  if (!property.answer.startsWith("yes") || isGuaranteed(property, all)) return property.answer;
+  return property.answer.replace("yes", NOT_REFUTED);
+}
+
 const SOME = "some";
 
 /** The share is that of the load without faults, because only there all settings get the same requests. */
@@ -57,6 +75,11 @@ function formatStale(setting: SettingSummary, hadFaults = true): string {
   const share = reads.total < 100 ? `${reads.stale} of ${reads.total}` : formatPercent(staleShare!);
   // Beside settings that went through faults, a share of 0 would look like a result of those.
   return reads.stale === 0 && hadFaults ? `${share}?` : share;
+}
+
+function formatFailed({ requests: { failed, total } }: SettingSummary): string {
+  if (total === 0) return "?";
+  return failed === 0 ? "none" : formatPercent(failed / total);
 }
 
 /** Successful reads and writes per second. */
@@ -93,15 +116,27 @@ export function listColumns({
       checker !== "consistency" || name === "linearizable" || isExpected,
   );
   const ofProperties = [...new Set(compared.map(({ name }) => name))].map((title): SweepColumn => {
-    if (title !== STALE) return { title, format: (one) => findProperty(one, title)?.answer ?? "?" };
+    if (title === LINEARIZABLE) {
+      const legend = `"${NOT_REFUTED}" if no run has violated it, but nothing guarantees it`;
+      return {
+        title,
+        format: (one) => formatLinearizable(one, settings),
+        legend,
+        isProperty: true,
+      };
+    }
+    if (title !== STALE) {
+      return { title, format: (one) => findProperty(one, title)?.answer ?? "?", isProperty: true };
+    }
 
     const legend = `the share under the load without faults, or "${SOME}" if there were any only at other times`;
     return { title, format: (one) => formatStale(one, faults.length > 0), legend, isFigure: true };
   });
   const ofLatencies = (["write", "read"] as const).map((title): SweepColumn => {
-    const format: SweepColumn["format"] = (one) =>
-      one[title] ? formatLatency(one[title].p50) : "?";
-    return { title, format, legend: "the median time without faults", isFigure: true };
+    const format: SweepColumn["format"] = (one) => (one[title] ? formatSpeed(one[title]) : "?");
+    const legend =
+      "the median time without faults, and its spread within and between the runs. Settings whose spreads overlap do not differ";
+    return { title, format, legend, isFigure: true };
   });
 
   return [
@@ -119,6 +154,12 @@ export function listColumns({
       isFigure: true,
     },
     ...ofLatencies,
+    settings.some(({ requests }) => requests.failed > 0) && {
+      title: "failed requests",
+      format: formatFailed,
+      legend: "the requests that were refused, failed or got no answer, without faults",
+      isFigure: true,
+    },
     settings.some(({ survives, obstacle }) => survives ?? obstacle) && {
       title: "survives",
       format: formatSurvival,
@@ -176,7 +217,8 @@ export function listNotes(report: SweepReport, content: TableContent = "all"): r
 
 /**
  * Formats the table with one line for each setting, and with its notes. If that is wider than `width`,
- * the guarantees are left to the page, and then the settings get numbers.
+ * answers that all settings share become a note, then the guarantees are left to the page, and then the
+ * settings get numbers.
  */
 export function formatSweepTable(
   report: SweepReport,
@@ -198,14 +240,24 @@ export function formatSweepTable(
   };
 
   const all = listColumns(report).filter(({ isFigure }) => content === "all" || isFigure);
-  const fewer = all.filter(({ title }) => title !== "guarantees");
-  const table = [format(all), format(fewer)].find((lines) =>
-    lines.every(({ length }) => length <= width),
+  const isShared = ({ isProperty, format: formatCell }: SweepColumn): boolean =>
+    isProperty === true && settings.length > 1 && new Set(settings.map(formatCell)).size === 1;
+  const differing = all.filter((column) => !isShared(column));
+  const fewest = differing.filter(({ title }) => title !== "guarantees");
+  const fitting = [all, differing, fewest].find((columns) =>
+    format(columns).every(({ length }) => length <= width),
   );
-  const names = table ? [] : settings.map(({ name }, i) => `(${i + 1}) ${name}`);
+
+  const isNumbered = fitting === undefined;
+  const columns = fitting ?? all.filter(({ title }) => title !== "guarantees");
+  const answers = all
+    .filter((column) => isShared(column) && !columns.includes(column))
+    .map((column) => `${column.title}: ${column.format(settings[0]!)}`);
+  const shared = answers.length > 0 ? [`with every setting, ${answers.join("; ")}`] : [];
+  const names = isNumbered ? settings.map(({ name }, i) => `(${i + 1}) ${name}`) : [];
   const some = settings.some((one) => formatStale(one) === SOME)
     ? [`${SOME}: there were stale reads, but none under the load without faults`]
     : [];
-  const notes = [...names, ...some, ...listNotes(report, content)];
-  return [...(table ?? format(fewer, true)), ...notes.flatMap((note) => wrap(note, width))];
+  const notes = [...names, ...shared, ...some, ...listNotes(report, content)];
+  return [...format(columns, isNumbered), ...notes.flatMap((note) => wrap(note, width))];
 }

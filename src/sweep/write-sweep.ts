@@ -5,7 +5,7 @@ import type { RunObserver } from "../core/observer.js";
 import { writeFileAtomically, writeJson } from "../directory/create-run.js";
 import { updateIndex } from "../directory/update-index.js";
 import { renderSvgFile } from "../report/chart/svg-chart.js";
-import { listSweepCharts } from "./charts.js";
+import { addTitle, listSweepCharts } from "./charts.js";
 import { SWEEP_FILES } from "./files.js";
 import { renderSweep } from "./page.js";
 import type { SweepReport } from "./report.js";
@@ -26,7 +26,7 @@ export async function writeSweep(
   writeFileAtomically(join(dir, SWEEP_FILES.page), await renderSweep(report, dir));
   const [chart] = listSweepCharts(report);
   if (chart !== undefined) {
-    writeFileAtomically(join(dir, SWEEP_FILES.chart), await renderSvgFile(chart));
+    writeFileAtomically(join(dir, SWEEP_FILES.chart), await renderSvgFile(addTitle(chart)));
   }
   updateIndex(out, observer);
   return { dir, report };

@@ -51,7 +51,7 @@ test("beside a suite, run and sweep test its database and say so", async () => {
     database: { settings: { mode: "raft" } },
   });
   const swept = await here(
-    "sweep --db reference --mode leader --nodes 1 --nemesis none --time-limit 1 --rate 50 --for 0 --json",
+    "sweep --db reference --mode leader --nodes 1 --nemesis none --time-limit 1 --rate 50 --for 0 --runs 1 --json",
   );
   expect(JSON.parse(swept.stdout)).toMatchObject({ settings: [{ status: "valid" }] });
 });

@@ -51,7 +51,7 @@ test("the line of an interrupted sweep continues it, with the violation that it 
   };
 
   const running = kvtest(
-    split("sweep --nemesis none --set workload.keys=2 --time-limit 10m --for 0"),
+    split("sweep --nemesis none --set workload.keys=2 --time-limit 10m --for 0 --runs 1"),
     dir,
   );
   await until("a violation is recorded", countViolations, (found) => found === 1).finally(() =>

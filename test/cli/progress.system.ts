@@ -80,7 +80,7 @@ test.concurrent.each([
   ["doctor", WAIT],
   ["run", WAIT],
   ["ci --jobs 1", WAIT],
-  ["sweep --rate 10,20", /rate=10 \(1 of 2\) · waiting for the nodes to be ready/],
+  ["sweep --rate 10,20 --runs 1", /rate=10 \(1 of 2\) · waiting for the nodes to be ready/],
   ["campaign --for 10m --jobs 1", WAIT],
   ["maelstrom test -w echo --bin deaf.cjs --node-count 1 --time-limit 600", /^ +\d+ s {2}running/],
   ["check history.jsonl --map blocks.mjs", /checking the history/],

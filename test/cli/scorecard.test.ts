@@ -108,7 +108,11 @@ longTest.each([
     expect(staleShare, title).toBe(runs[0]![1]!.among! / runs[0]![1]!.total!);
 
     const row = terminal.split("\n").find((line) => line.startsWith(`${title}  `))!;
-    const cells = row.split(/ {2,}/).map(squeeze).slice(1, 5);
+    // A table that is too wide has the answers that all settings share in a note.
+    const own = row.split(/ {2,}/).map(squeeze).slice(1);
+    const findShared = (name: string) =>
+      new RegExp(`^with every setting, (?:.*; )?${name}: ([^;\n]+)`, "m").exec(terminal)?.[1];
+    const cells = STANDARD.map((name) => findShared(name) ?? own.shift()!);
     expect(page).toContain(` ${cells.join(" ")} `);
 
     for (const [i, name] of STANDARD.entries()) {
@@ -119,7 +123,8 @@ longTest.each([
         expect(Number.parseFloat(cells[i]!), title).toBeCloseTo(100 * staleShare!, 0);
       } else {
         const answer = name === "stale reads" && isViolated ? "some" : properties[i]!.answer;
-        expect(cells[i], title).toBe(answer);
+        const isUnproven = name === "linearizable" && !isViolated && !properties[i]!.guarantee;
+        expect(cells[i], title).toBe(isUnproven ? answer.replace("yes", "not refuted") : answer);
       }
       if (isViolated) violated.push(name);
     }

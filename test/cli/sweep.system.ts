@@ -18,9 +18,8 @@ const listClusters = (out: string): readonly string[] =>
 
 test("Ctrl-C prints the table and leaves no process, and the same command continues the sweep", async () => {
   const dir = freshDir();
-  const words = "sweep --write-quorum 0..1 --nodes 3 --time-limit 4 --nemesis none --for 0".split(
-    " ",
-  );
+  const words =
+    "sweep --write-quorum 0..1 --nodes 3 --time-limit 4 --nemesis none --for 0 --runs 1".split(" ");
   const running = kvtest(words, dir);
   const [measured] = await until(
     "the second setting has begun",
@@ -30,7 +29,7 @@ test("Ctrl-C prints the table and leaves no process, and the same command contin
 
   const ended = await running;
   expect(ended.exitCode).toBe(2);
-  expect(ended.stdout).toMatch(/^W=0 .* ms\nW=1 +\? /m);
+  expect(ended.stdout).toMatch(/^W=0 .* ms ±\S+\nW=1 +\? /m);
   expect(ended.stdout.match(/^setting /gm)).toHaveLength(1);
   expect(ended.stdout).toMatch(/continue +npx kvtest sweep --write-quorum 0..1 /);
   expect(listProcesses(dir)).toEqual([]);
@@ -44,7 +43,7 @@ test("Ctrl-C prints the table and leaves no process, and the same command contin
 test("real settings are measured one at a time, and then share one search", async () => {
   const dir = freshDir();
   const store = "--mode quorum --nodes 3 --read-quorum 2 --write-quorum 2,3 --nemesis kill";
-  const words = `sweep ${store} --expect fresh --for 0 --seed 1 --json`;
+  const words = `sweep ${store} --expect fresh --for 0 --runs 1 --seed 1 --json`;
   const { stdout, exitCode } = await kvtest(words.split(" "), dir);
   const report = JSON.parse(stdout) as SweepOutput;
   expect([exitCode, report.settings.map(({ survives }) => survives?.count)]).toEqual([0, [1, 0]]);
@@ -77,7 +76,8 @@ test("a sweep recommends by what its file expects, and says that the file simula
 test("a run whose worker dies after a violation keeps that violation", async () => {
   const dir = createQuirkyProject("ignores-updates");
   const out = join(dir, "results");
-  const words = "sweep --nemesis none --set workload.keys=2 --time-limit 10m --for 0 --json --out";
+  const words =
+    "sweep --nemesis none --set workload.keys=2 --time-limit 10m --for 0 --runs 1 --json --out";
   const running = kvtest([...words.split(" "), out], dir);
   onTestFinished(() => void running.kill("SIGINT"));
 
@@ -95,9 +95,24 @@ test("a run whose worker dies after a violation keeps that violation", async () 
 });
 
 test("a sweep says once that the nodes may not read the variable that it varies", async () => {
-  const words = "sweep --nemesis none --set QUORUN=1,2 --time-limit 1 --for 0";
+  const words = "sweep --nemesis none --set QUORUN=1,2 --time-limit 1 --for 0 --runs 1";
   const { stderr } = await kvtest(words.split(" "), createQuirkyProject(""));
   expect(stderr.match(/QUORUN is not in the definition/g), stderr).toHaveLength(1);
+});
+
+test("a setting that cannot start is reported at once, and tried only once", async () => {
+  const dir = freshDir();
+  const start = { command: "sh", args: ["-c", "echo bad quorum $1; exit 3", "-w", "2"] };
+  const http = { read: { path: "/{key}" }, write: { path: "/{key}" } };
+  writeFileSync(join(dir, "db.yaml"), JSON.stringify({ name: "store", start, http }));
+
+  const { stderr, exitCode } = await kvtest("sweep --db db.yaml --set w=4,5".split(" "), dir);
+  expect(stderr.match(/w=\d cannot be tested|bad quorum \d/g)?.slice(0, 3), stderr).toEqual([
+    "w=4 cannot be tested",
+    "bad quorum 4",
+    "w=5 cannot be tested",
+  ]);
+  expect([stderr.match(/cannot be tested/g)!.length, exitCode]).toEqual([2, 2]);
 });
 
 test("a setting that stops serving is named once, and the next is measured meanwhile", async () => {

@@ -36,7 +36,7 @@ longTest(
       /\/sweep\.html".*No setting is valid/,
     );
     const [, chart = ""] = /role="img" aria-label="([^"]+)"/.exec(page) ?? [];
-    expect(chart).toMatch(/^Median latency of writes\. W=1: /);
+    expect(chart).toMatch(/^Writes\. W=1: .* Stale reads\. W=1: /);
     const drawn = [...chart.matchAll(/: (\d+) ms/g)].map(([, ms]) => Number(ms));
     // The medians of the order statistics of five uniform delays: those of Beta(k, 6 - k).
     for (const [i, ms] of [129, 314, 500, 686, 871].entries()) {
@@ -56,7 +56,8 @@ longTest(
         "No setting is valid",
         "Invalid with W=1, W=2, W=3 and W=4: A run violated "stale reads".",
         "Invalid with W=5: A run violated "linearizable".",
-        "To ask for less, name what you need with --expect.",
+        "W=5 comes closest: it is the best of those with the fewest kinds of violation.",
+        "To ask only for what no run with W=5 has violated, use --expect fresh,durable,converges.",
       ]
     `);
     const links = [...page.matchAll(/<a href="(clusters\/[^"]+)"><span class="verdict invalid"/g)];
@@ -73,13 +74,16 @@ longTest("the table of three replicas fits a terminal, and says what theory says
   const lines = stdout.trim().split("\n");
   const rows = lines
     .filter((line) => /^(setting|W=\d) {2}/.test(line))
-    .map((line) => line.split(/ {2,}/).filter((cell) => !cell.endsWith(" ms")));
+    .map((line) => line.split(/ {2,}/).filter((cell) => !cell.includes(" ms ±")));
 
   // Overlapping quorums are not linearizable, and are still recommended.
   expect(rows.slice(1)).toEqual([
-    ["W=2", "no", "none", "none", "yes", "fresh, durable", "1 down"],
-    ["W=3", "no", "none", "none", "yes", "fresh, durable", "none: writes stop"],
+    ["W=2", "none", "fresh, durable", "1 down"],
+    ["W=3", "none", "fresh, durable", "none: writes stop"],
   ]);
+  expect(lines).toContain(
+    "with every setting, linearizable: no; lost writes: none; converges: yes",
+  );
   expect([exitCode, lines.includes("Use W=2")]).toEqual([0, true]);
   expect(lines.filter((line) => line.length > 100)).toEqual([]);
   expect(stderr).toMatch(
@@ -120,10 +124,10 @@ longTest("with --rate max, throughput is plotted on the page and in a separate f
   expect(exitCode).toBe(0);
   const report = JSON.parse(stdout) as SweepOutput;
   expect(readFileSync(join(dir, report.dir, "sweep.html"), "utf8")).toContain(
-    "<h3>Throughput</h3>",
+    "<h3>Throughput by setting</h3>",
   );
   const svg = readFileSync(join(dir, report.dir, "chart.svg"), "utf8");
-  expect(svg).toMatch(/<title>Throughput\. abd: [\d,]+\/s; raft: [\d,]+\/s<\/title>/);
+  expect(svg).toMatch(/<title>Reads and writes\. abd: [\d,]+\/s; raft: [\d,]+\/s\.<\/title>/);
 });
 
 test("all invalid settings are reported before anything runs", async () => {

@@ -147,7 +147,7 @@ test.runIf(HAS_NAMESPACES)(
     expect(log).toMatch(/UNUSUAL=\*{3}[^]*UNKNOWN=\*{3}/);
     expect(log).toContain("LEVEL=shown-level");
     expect(log).not.toContain("earlier");
-    await run("sweep", ...common, "--nemesis", "none", "--for", "0");
+    await run("sweep", ...common, "--nemesis", "none", "--for", "0", "--runs", "1");
     await run("campaign", ...common, "--nemesis", "kill", "--runs", "1", "--out", "runs/campaign");
     await run("ci", "suite.yaml", "--junit", "runs/junit.xml");
 

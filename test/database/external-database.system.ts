@@ -149,11 +149,13 @@ test("a sweep compares the settings of a database with its own client and worklo
   const listed = await kvtestHere(["sweep", ...flags, "--list"], dir);
   expect(listed.stdout).toBe("checks=on\nchecks=off");
   const { stdout } = await kvtest(
-    ["sweep", ...flags, "--time-limit", "1", "--for", "0", "--json"],
+    ["sweep", ...flags, "--time-limit", "1", "--for", "0", "--runs", "1", "--json"],
     dir,
   );
-  expect(JSON.parse(stdout)).toMatchObject({
-    settings: [{ name: "checks=on", status: "valid" }, { name: "checks=off" }],
+  // With --for 0, only the best setting is tested to the end. That may be either.
+  expect(JSON.parse(stdout), stdout).toMatchObject({
+    settings: [{ name: "checks=on", flaws: [] }, { name: "checks=off" }],
+    recommendation: { status: "valid" },
   });
 });
 

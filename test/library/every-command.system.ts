@@ -65,7 +65,8 @@ describe.each(Object.entries(TESTS))("%s", (_, value) => {
     await expectExit(`run --like first/latest${code} --fail-fast`, 1);
   });
   test("ci", () => expectExit("ci test.mjs --fail-fast", 1));
-  test("sweep", () => expectExit("sweep --db test.mjs --rate 150,200 --nemesis none --for 0", 1));
+  test("sweep", () =>
+    expectExit("sweep --db test.mjs --rate 150,200 --nemesis none --for 0 --runs 1", 1));
   test("campaign", () =>
     expectExit("campaign --db test.mjs --runs 1 --nemesis none --fail-fast", 1));
   test("vitest", async () => expect(await runTest(value, { out: dir })).not.toBeValid());

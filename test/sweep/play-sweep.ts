@@ -24,6 +24,8 @@ export const CHECKS = Object.keys(ROWS) as Check[];
 export interface Store {
   /** The median of its writes. Default: 1. */
   readonly ms?: number;
+  /** The requests among 1,000 that fail without faults. */
+  readonly failed?: number;
   /** The stale reads among 1,000 without faults. */
   readonly stale?: number;
   /** The number of those reads, if it is another. */
@@ -62,7 +64,7 @@ export function defineStore(fields: object = {}): string {
 }
 
 export const plan = (flags: Record<string, unknown>): Promise<PlannedSweep> =>
-  planSweep({ seed: "1", ...flags }, [], () => undefined);
+  planSweep({ seed: "1", runs: "1", ...flags }, [], () => undefined);
 
 export const report = (
   sweep: PlannedSweep,
@@ -202,6 +204,7 @@ function summarize(job: JobLabel, store: Store, expected: readonly CheckName[]):
     figures: {
       read: createSpeed(isCalm ? 1 : WALK_LATENCY_MS),
       write: isCalm ? { ...createSpeed(ms), ...store.write } : createSpeed(WALK_LATENCY_MS),
+      requests: { failed: isCalm ? (store.failed ?? 0) : 500, total: 1000 },
       wasBusy: isCalm ? store.wasBusy === true : true,
     },
   };

@@ -1,7 +1,7 @@
 /** Which jobs a sweep gives out, which tests they get, and when its clusters are stopped. */
 
 import { beforeAll, expect, test } from "vitest";
-import type { Job } from "../../src/search/policy.js";
+import type { ClusterState, Job } from "../../src/search/policy.js";
 import {
   listClusterRecords,
   listTrialRecords,
@@ -35,12 +35,12 @@ function measure(sweep: PlannedSweep, stores: readonly Store[]): readonly Search
 const chooseNext = (sweep: PlannedSweep, records: readonly SearchRecord[], elapsedMs = 0): Job =>
   createSweepPolicy(sweep).next(describeSearch({ records, elapsedMs }))!;
 
-test("the settings take turns in their measurements", () => {
+test("the settings take turns in their measurements, forwards and backwards", () => {
   expect(listClusterRecords(measure(real, [{}, {}])).map(({ whole }) => whole)).toEqual([
     { share: "0: figures", number: 0 },
     { share: "1: figures", number: 0 },
-    { share: "0: figures", number: 1 },
     { share: "1: figures", number: 1 },
+    { share: "0: figures", number: 1 },
   ]);
 });
 
@@ -113,6 +113,25 @@ test.each<[string, boolean, number, "invalid" | "unknown", boolean]>([
   expect(createSweepPolicy(real).isObsolete(cluster, describeSearch({ records }))).toBe(isStopped);
 });
 
+test.each<[string, boolean, string, Partial<ClusterState>, number]>([
+  ["runs a walk for a pass after the time", true, "0: busy", {}, 61_000],
+  ["waits for its nodes after the time", true, "0: busy", { job: null, isParked: true }, 61_000],
+  ["still has time", false, "0: busy", { isParked: true }, 1000],
+  ["shows how many nodes may be down", false, `0: ${SHARES.oneDown}`, {}, 61_000],
+  ["only ends", false, "0: busy", { job: null }, 61_000],
+])(
+  "a cluster of a refuted setting that %s is stopped: %s",
+  (_, isStopped, share, more, elapsedMs) => {
+    const cluster = describeCluster({ share, number: 0, isAimed: true }, { group: 0, ...more });
+    const isObsolete = (store: Store) =>
+      createSweepPolicy(real).isObsolete(
+        cluster,
+        describeSearch({ records: measure(real, [store, {}]), elapsedMs }),
+      );
+    expect([isObsolete({ stale: 1 }), isObsolete({})]).toEqual([isStopped, false]);
+  },
+);
+
 test("after its time, a real setting that is refuted only shows how many nodes may be down", () => {
   const listWalks = (sweep: PlannedSweep) =>
     listTrialRecords(play(sweep, [{ stale: 1 }, {}])).filter((trial) => !isFigures(trial));
@@ -137,6 +156,30 @@ test("a cluster stays with its setting while that lacks something", () => {
 test("a setting that has crashed, or does not start, gets no further walk", () => {
   const records = play(real, [{ fault: "crashes after the load" }, { fault: "does not start" }]);
   expect(listTrialRecords(records).filter((trial) => !isFigures(trial))).toEqual([]);
+});
+
+test("a setting that has crashed, or does not start, is not measured again", () => {
+  const records = play(real, [{ fault: "crashes after the load" }, { fault: "does not start" }]);
+  expect(listClusterRecords(records).map(({ group }) => group)).toEqual([0, 1]);
+});
+
+test("after its time, a sweep tests only its best setting, and the next if that is refuted", () => {
+  const listTested = (...stores: Store[]) => {
+    const walks = listTrialRecords(play(real, stores));
+    return walks.filter(({ share }) => share.endsWith("busy")).map(({ group }) => group);
+  };
+  expect(listTested({ ms: 9 }, { ms: 2 })).toEqual([1]);
+  expect(listTested({ ms: 9 }, { ms: 2, violates: ["durable"] })).toEqual([1, 0]);
+});
+
+test("settings that all crash in the same way are still walked, but only within the time", () => {
+  const countWalks = (other: Store, forMs: number) =>
+    listTrialRecords(play(real, [{ fault: "crashes in walks" }, other], { forMs })).filter(
+      (trial) => trial.group === 0 && !isFigures(trial),
+    ).length;
+  expect(countWalks({}, 20 * WALK_MS)).toBe(1);
+  expect(countWalks({ fault: "crashes in walks" }, 0)).toBe(1);
+  expect(countWalks({ fault: "crashes in walks" }, 20 * WALK_MS)).toBeGreaterThan(5);
 });
 
 test("a setting with nothing left to violate still expects what its test does", () => {

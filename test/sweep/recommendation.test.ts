@@ -4,6 +4,8 @@ import { expect, test } from "vitest";
 import type { Guarantees } from "../../src/core/guarantees.js";
 import { listFaults } from "../../src/core/trial.js";
 import { drawTrial } from "../../src/plan/shares.js";
+import { renderSvgFile } from "../../src/report/chart/svg-chart.js";
+import { addTitle, listSweepCharts } from "../../src/sweep/charts.js";
 import { renderSweep } from "../../src/sweep/page.js";
 import { SHARES } from "../../src/sweep/plan.js";
 import { describeSweep, formatSweepTable, listNotes } from "../../src/sweep/table.js";
@@ -35,14 +37,15 @@ test("quorums that do not overlap are not recommended, although no stale read wa
     { ms: 5, survives: 0 },
   ]);
   expect(table).toMatchInlineSnapshot(`
-    "                       stale   lost
-    setting  linearizable  reads   writes  converges  guarantees      write   read    survives
-    R=1 W=1  no            15.8 %  none    yes        nothing         2.0 ms  1.0 ms  2 down
-    R=2 W=1  yes           none    none    yes        nothing         2.0 ms  1.0 ms  1 down
-    R=1 W=2  no            some    none    yes        durable         4.0 ms  1.0 ms  1 down
-    R=2 W=2  no            none    none    yes        fresh, durable  6.0 ms  1.0 ms  1 down
-    R=1 W=3  yes           none    none    yes        fresh, durable  5.0 ms  1.0 ms  none: writes stop
-    R=2 W=3  yes           none    none    yes        fresh, durable  5.0 ms  1.0 ms  none: writes stop
+    "                       stale
+    setting  linearizable  reads   guarantees      write        read         survives
+    R=1 W=1  no            15.8 %  nothing         2.0 ms ±0.1  1.0 ms ±0.1  2 down
+    R=2 W=1  not refuted   none    nothing         2.0 ms ±0.1  1.0 ms ±0.1  1 down
+    R=1 W=2  no            some    durable         4.0 ms ±0.2  1.0 ms ±0.1  1 down
+    R=2 W=2  no            none    fresh, durable  6.0 ms ±0.3  1.0 ms ±0.1  1 down
+    R=1 W=3  not refuted   none    fresh, durable  5.0 ms ±0.3  1.0 ms ±0.1  none: writes stop
+    R=2 W=3  not refuted   none    fresh, durable  5.0 ms ±0.3  1.0 ms ±0.1  none: writes stop
+    with every setting, lost writes: none; converges: yes
     some: there were stale reads, but none under the load without faults"
   `);
   expect(text).toMatchInlineSnapshot(`
@@ -97,18 +100,93 @@ test("a setting that crashes or is not tested is not recommended, and equal reas
   `);
 });
 
-test("without a recommendation, the conclusion says what is wrong with every setting", async () => {
-  const { text } = await sweep({ ...QUORUM, writeQuorum: "1..3" }, [
-    { stale: 1 },
+test("without a recommendation, the conclusion says what each setting lacks, and which is closest", async () => {
+  const ended = await sweep({ ...QUORUM, writeQuorum: "1..3" }, [
+    { violates: ["fresh", "durable"] },
     { fault: "does not start" },
-    { stale: 1 },
+    { violates: ["converges"], ms: 9 },
   ]);
-  expect(text.split("\n")).toEqual([
-    "No recommendation",
-    'Invalid with W=1 and W=3: A run violated "stale reads".',
-    "No verdict with W=2: n2 did not start.",
-    "To ask for less, name what you need with --expect.",
-  ]);
+  expect(ended.text).toMatchInlineSnapshot(`
+    "No recommendation
+    Invalid with W=1: Runs violated "stale reads" and "lost writes".
+    No verdict with W=2: n2 did not start.
+    Invalid with W=3: A run violated "converges".
+    W=3 comes closest: it is the best of those with the fewest kinds of violation.
+    To ask only for what no run with W=3 has violated, use --expect fresh,durable."
+  `);
+  expect(await renderSweep(ended, ".")).toMatch(
+    /href="clusters\/2: busy 0\/report.html">The story against W=3</,
+  );
+});
+
+test("what all settings lack is said once, and they are still compared", async () => {
+  const flags = { ...QUORUM, writeQuorum: "1..3", expect: "fresh,durable" };
+  const lost = { violates: ["durable"] } as const;
+  const stores = [
+    { ...lost, stale: 5 },
+    { ...lost, ms: 9 },
+    { ...lost, survives: 0 },
+  ];
+  expect((await sweep(flags, stores)).text).toMatchInlineSnapshot(`
+    "No setting gives fresh reads and durable writes
+    Every setting violated "lost writes". If one of them should prevent that, it is a bug of the store.
+    Besides, with W=1: A run violated "stale reads".
+    W=2 comes closest: it is the best of those with the fewest kinds of violation.
+    To ask only for what no run with W=2 has violated, use --expect fresh,converges."
+  `);
+
+  const crashing = { fault: "crashes in walks" } as const;
+  const { text } = await sweep(flags, [{ ...crashing, violates: ["fresh"] }, crashing, crashing]);
+  expect(text).toMatchInlineSnapshot(`
+    "No setting is valid
+    Every setting has the same failure, which is a bug of the store: n1 crashed.
+    Besides, with W=1: A run violated "stale reads".
+    W=2 comes closest: it is the best of those with the fewest kinds of violation."
+  `);
+});
+
+test("failed requests get a column if there are any, and count against a setting", async () => {
+  const flags = { writeQuorum: "1,2" };
+  const failing = await sweep(flags, [{ failed: 80, survives: 2 }, { ms: 9 }]);
+  expect(failing.table).toMatch(/requests .*\nW=1 .* 8.0 % .*\nW=2 .* none +1 down/);
+  expect(failing.recommendation.setting).toBe(1);
+  expect((await sweep(flags, [{ failed: 1 }, {}])).recommendation.setting).toBe(1);
+  expect((await sweep(flags, [{}, {}])).table).not.toContain("requests");
+});
+
+test("the page has a grid for two options, with a frame around the recommendation", async () => {
+  const flags = { ...QUORUM, readQuorum: "1,2", writeQuorum: "1,2" };
+  const page = await renderSweep(await sweep(flags, [{ stale: 9 }, {}, {}, { ms: 7 }]), ".");
+  const [, grid = ""] = /<table class="grid">(.*?)<\/table>/s.exec(page) ?? [];
+  const parts = [...grid.matchAll(/>([RW]=\d)<|(framed)|write<\/dt><dd>(\d)/g)];
+  expect(parts.map((part) => part.slice(1).join("")).join(" ")).toBe(
+    "R=1 R=2 W=1 1 1 W=2 1 framed 7",
+  );
+});
+
+test("no chart is empty, and the exported one has a title, labelled axes and a key", async () => {
+  const listCharts = async (flags: object, stores: Store[]) =>
+    listSweepCharts(await sweep({ ...QUORUM, nemesis: "none", ...flags }, stores));
+  const ofGrid = await listCharts({ readQuorum: "1,2", writeQuorum: "2,3" }, [{}, {}, {}, {}]);
+  expect(ofGrid.map(({ title }) => title)).toEqual(["Latency by setting"]);
+
+  const [chart, ...others] = await listCharts({ writeQuorum: "1,2" }, [{ stale: 9 }, {}]);
+  const svg = await renderSvgFile(addTitle(chart!));
+  const texts = [...svg.matchAll(/<text[^>]*>(\D[^<]*)</g)].map(([, text]) => text!);
+  expect([others, [...new Set(texts)].sort()]).toMatchInlineSnapshot(`
+    [
+      [],
+      [
+        "Latency and stale reads by W, without faults",
+        "W",
+        "median and its spread (ms)",
+        "reads",
+        "share of the reads (%)",
+        "stale reads",
+        "writes",
+      ],
+    ]
+  `);
 });
 
 test("what the user expects replaces the default", async () => {
@@ -160,10 +238,10 @@ test("before a setting has its walks, its row has only the figures, and nothing 
 
   expect(formatSweepTable(early, 100).join("\n")).toMatchInlineSnapshot(`
     "                       stale  lost
-    setting  linearizable  reads  writes  converges  guarantees      write   read
-    W=1      no            2.0 %  ?       ?          nothing         1.0 ms  1.0 ms
-    W=2      ?             0 %    ?       ?          fresh, durable  4.0 ms  1.0 ms
-    W=3      ?             ?      ?       ?          ?               ?       ?
+    setting  linearizable  reads  writes  converges  guarantees      write        read
+    W=1      no            2.0 %  ?       ?          nothing         1.0 ms ±0.1  1.0 ms ±0.1
+    W=2      ?             0 %    ?       ?          fresh, durable  4.0 ms ±0.2  1.0 ms ±0.1
+    W=3      ?             ?      ?       ?          ?               ?            ?
     ? lost writes, converges: The sweep ended before it was tested (W=1)"
   `);
   expect(early.recommendation).toMatchObject({ status: "unknown", setting: null });
@@ -182,7 +260,7 @@ longTest("no setting of a database that promises nothing is called safe", async 
     '<a href="clusters/0: figures 0/report.html"><span class="verdict invalid">',
   );
   expect(page).toContain("Stale reads. W=1: 2.0 %; W=2: 0 %; W=3: 0 %");
-  expect(page).toContain("Median latency of writes. W=1: ");
+  expect(page).toContain("Writes. W=1: ");
   expect(page).not.toContain("<b>guarantees:</b>");
 });
 
@@ -194,7 +272,7 @@ test("what the runs left open is ? with its reason, even if theory guarantees it
 
 test("what a setting survives is ? if the machine was too busy to find out", async () => {
   const { table, settings } = await sweep({ writeQuorum: "1,2" }, [{ isStarved: true }, {}]);
-  expect(table).toMatch(/^W=1 .* ms +\?\nW=2 .* 1 down$/m);
+  expect(table).toMatch(/^W=1 .* ms ±0.1 +\?\nW=2 .* 1 down$/m);
   expect(settings[0]!.untested.map(({ why }) => why)).toContain("the machine was too busy");
 
   const alone = await sweep({ writeQuorum: "1" }, [{ isStarved: true }]);
@@ -228,7 +306,9 @@ test("the notes name the settings whose figures are missing, late or of a smalle
 test("long names give way to numbers, so that each setting keeps one line", async () => {
   const set = [`W=${"a".repeat(60)},${"b".repeat(60)}`];
   const { table } = await sweep({ db: defineStore(), set }, [{}, {}]);
-  expect(table).toMatch(/^\(1\) +yes .* 1 down\n\(2\) +yes .* 1 down\n\(1\) W=a+\n/m);
+  expect(table).toMatch(
+    /^\(1\) +not refuted .* 1 down\n\(2\) +not refuted .* 1 down\n\(1\) W=a+\n/m,
+  );
 });
 
 test("the heading names the shared settings, and the faults that have taken effect", async () => {
@@ -236,6 +316,12 @@ test("the heading names the shared settings, and the faults that have taken effe
   expect(describeSweep(await sweep(flags, [{}, {}]))).toMatchInlineSnapshot(
     `"Compared 2 settings of kvtest's own reference store, quorum mode, with read-repair=off, under kill:"`,
   );
+});
+
+test("the terminal and the page name the same faults", async () => {
+  const ended = await sweep({ ...QUORUM, writeQuorum: "1,2" }, [{}, {}]);
+  const [, faults] = / under (.*kill.*):$/.exec(describeSweep(ended))!;
+  expect(await renderSweep(ended, ".")).toContain(` · faults: ${faults} · `);
 });
 
 test("a sweep tests the power failures that a definition promises to survive, or says that it does not", async () => {

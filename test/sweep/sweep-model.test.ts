@@ -57,15 +57,25 @@ function judge({ stale, violates = [], undecided = [], fault }: Store) {
   return fault || EXPECTED.some((check) => undecided.includes(check)) ? "unknown" : "valid";
 }
 
-test("a setting is valid exactly if its store is, and invalid only if its store is", () => {
+test("a setting is valid or invalid only if its store is, and the best valid store is recommended", () => {
   forAllSweeps((drawn, records) => {
     const { settings, recommendation } = report(sweep, records);
     for (const [i, { status }] of settings.entries()) {
       // A store that keeps its runs from deciding may end the search before the walk that refutes it.
       const isHidden = status === "unknown" && drawn[i]!.undecided?.length === 1;
+      // Once a better setting has passed, the sweep does not wait for this one.
+      const isPassedOver = status === "unknown" && recommendation.setting !== null;
+      if (isPassedOver) continue;
       if (!isHidden || judge(drawn[i]!) === "valid") expect(status).toBe(judge(drawn[i]!));
     }
     expect(recommendation.status === "valid").toBe(drawn.some((one) => judge(one) === "valid"));
+
+    const chosen = drawn[recommendation.setting ?? -1];
+    const rate = ({ survives, needs }: Store): number => survives! / (needs ? 1000 : 1);
+    for (const other of drawn.filter((one) => judge(one) === "valid")) {
+      expect(rate(chosen!)).toBeGreaterThanOrEqual(rate(other));
+      if (rate(chosen!) === rate(other)) expect(chosen!.ms).toBeLessThan(1.25 * other.ms!);
+    }
   });
 });
 
