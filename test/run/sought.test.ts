@@ -74,7 +74,7 @@ async function crash(line: string, sought?: string) {
     log: [line],
     allowed: null,
   };
-  let onExit = (_: NodeExit): void => undefined;
+  let onExit: (exit: NodeExit) => void = () => undefined;
   let hasExited = false;
   let trials = 0;
   const values = new Map<string, Json>();
