@@ -45,6 +45,8 @@ export interface FaultSupport extends FaultLimits {
   readonly kinds: readonly FaultKind[];
   /** Whether the network can hold messages after a number of them. Default: false. */
   readonly countsMessages?: boolean;
+  /** Whether a cut between nodes can drop packets, as `Network` describes it. Default: false. */
+  readonly dropsPackets?: boolean;
   /** The kinds that can hit a single client. Default: none. */
   readonly clientKinds?: readonly FaultKind[];
   /** Why a kind is missing. Without an entry, a general reason is given. */

@@ -42,7 +42,8 @@ export type NodeSelector = readonly NodeName[] | "leader";
  * - reset: open connections are reset at both ends, new ones as soon as they are accepted.
  *
  * A network that has both a firewall and a relay drops in the firewall. With the further mode
- * "hold" it uses the relay, which is much quicker to cut and to heal. Elsewhere that is a drop.
+ * "hold" it uses the relay, which is much quicker to cut and to heal, but accepts new connections and
+ * delivers every close. Elsewhere that is a drop.
  */
 export const CUT_MODES = ["drop", "reset"] as const;
 export type CutMode = (typeof CUT_MODES)[number] | "hold";
@@ -201,6 +202,11 @@ export type PassedMessages = readonly { readonly from: NodeName; readonly to: No
 export interface Network {
   /** Supported cut modes besides drop. */
   readonly cutModes?: readonly CutMode[];
+  /**
+   * Whether the mode "drop" loses packets, as a pulled cable does: new connections time out, and a
+   * reset never arrives. Default: false, and a relay only holds the bytes.
+   */
+  readonly dropsPackets?: boolean;
   /** Cuts the direction from > to. Default mode: drop. */
   cut(from: NodeName, to: NodeName, mode?: CutMode): Promise<void>;
   heal(from: NodeName, to: NodeName): Promise<void>;

@@ -234,6 +234,12 @@ async function cutLinks(
   const links = listCutLinks(actual);
   if (links.length === 0) return unsupported("this partition cuts no link");
 
+  // A walk has both kinds of cut, and names its mode. The links of single clients always have a relay.
+  const dropsPackets =
+    fault.mode === "drop" &&
+    network.dropsPackets === true &&
+    !links.some(({ from, to }) => isClient(from) || isClient(to));
+
   const cut = await breakLinks(context, {
     name: "cut",
     network,
@@ -251,7 +257,7 @@ async function cutLinks(
       pattern,
       grudge: actual,
       ...(actual === planned ? {} : { redrawn: "the drawn partition cut no link with traffic" }),
-      ...(mode === "reset" && { mode }),
+      ...((mode === "reset" || dropsPackets) && { mode }),
       ...(flap && { flap }),
       ...(leader === undefined ? {} : { leader }),
     },

@@ -46,14 +46,18 @@ export function combineNetworks(
 
   return {
     cutModes: kernel.cutModes,
+    dropsPackets: kernel.dropsPackets,
     packetEffects: kernel.packetEffects,
     unaffected: "only TCP was affected, not UDP",
     async cut(from, to, mode) {
-      if (mode !== "hold" || !isRelayed(from, to)) {
-        return changeKernel(`cut ${from} ${to}`, true, kernel.cut(from, to, mode));
+      // A cut may replace one of the other kind, which ends only when the new one is in effect.
+      if (mode === "hold" && isRelayed(from, to)) {
+        await links.cut(from, to, mode);
+        await healKernel(from, to);
+      } else {
+        await changeKernel(`cut ${from} ${to}`, true, kernel.cut(from, to, mode));
+        await links.heal(from, to);
       }
-      await links.cut(from, to, mode);
-      await healKernel(from, to);
     },
     async heal(from, to) {
       await Promise.all([healKernel(from, to), links.heal(from, to)]);

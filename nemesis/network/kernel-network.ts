@@ -63,6 +63,7 @@ interface KernelLink {
 
 export class KernelNetwork implements Network {
   readonly cutModes = CUT_MODES;
+  readonly dropsPackets = true;
   readonly packetEffects = ["loss"] as const;
   readonly distributions = NETEM_DISTRIBUTIONS;
   readonly delay?: NonNullable<Network["delay"]>;

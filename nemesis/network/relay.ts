@@ -70,7 +70,15 @@ export interface InterceptedNode {
 /** TCP proxies between all pairs of nodes, and between the clients and each node. */
 export interface Links
   extends Required<
-      Omit<Network, "packet" | "packetEffects" | "distributions" | "shapesClients" | "unaffected">
+      Omit<
+        Network,
+        | "packet"
+        | "packetEffects"
+        | "distributions"
+        | "shapesClients"
+        | "unaffected"
+        | "dropsPackets"
+      >
     >,
     Pick<Network, "packet" | "packetEffects"> {
   /**
@@ -78,7 +86,10 @@ export interface Links
    * nodes restart.
    */
   address(from: NodeName, to: NodeName): Address;
-  /** Sets the address of a node for new connections. With null, new connections are reset. */
+  /**
+   * Sets the address of a node for new connections. With null, new connections are reset, and those
+   * between intercepted nodes are refused.
+   */
   setUpstream(node: NodeName, upstream: Address | null): Promise<void>;
   /**
    * Logged messages sent since `sinceMs` (ms on the clock of `process.hrtime`). Default: all that
@@ -172,6 +183,15 @@ export class Relay extends LinkEffects implements Links {
     if (!this.#options.nodes.includes(node)) throw new Error(`unknown node "${node}"`);
     if (upstream === null) this.#upstreams.delete(node);
     else this.#upstreams.set(node, upstream);
+
+    // The kernel refuses a connection only if nothing listens. A port of 127.0.0.1 must stay open,
+    // because any program could take it meanwhile, whereas the alias of a node is ours alone.
+    const { intercepted } = this.#options;
+    if (this.#isClosed || !intercepted.some(({ name }) => name === node)) return;
+    const listeners = intercepted.flatMap(
+      ({ name }) => this.#listeners.get(linkKey(name, node)) ?? [],
+    );
+    await Promise.all(listeners.map((one) => (upstream === null ? one.refuse() : one.open())));
   }
 
   holdAfter(limit: MessageLimit | null): Promise<PassedMessages | null> {
@@ -210,7 +230,8 @@ export class Relay extends LinkEffects implements Links {
     const host = (source && target?.alias) ?? this.#options.host;
     const path = unixSockets ? { path: `\0kvtest-link-${randomUUID()}` } : {};
     const listener = new PortListener({ host, ...path }, (accepted) => {
-      if (source && target) void this.#connectRedirected(accepted, source, target);
+      if (this.#isClosed) accepted.destroy();
+      else if (source && target) void this.#connectRedirected(accepted, source, target);
       else this.#connect(LinkEndpoint.fromAccepted(accepted), from, to);
     });
     this.#listeners.set(linkKey(from, to), listener);

@@ -44,12 +44,13 @@ const PROXIES: PartSupport = {
 const NETWORKS: { readonly [kind in NetworkKind]: PartSupport } = {
   direct: { kinds: [] },
   proxies: PROXIES,
-  namespaces: { ...PROXIES, packetEffects: ["loss"] },
+  namespaces: { ...PROXIES, dropsPackets: true, packetEffects: ["loss"] },
   // Delays are assumed to work, because only a connection shows whether the kernels of the hosts
   // have netem.
   hosts: {
     kinds: ["partition", "delay", "bandwidth", "packet"],
     cutModes: CUT_MODES,
+    dropsPackets: true,
     packetEffects: ["loss"],
     distributions: NETEM_DISTRIBUTIONS,
     shapesClients: false,

@@ -115,6 +115,7 @@ function addClientLinks(network: ClusterNetwork, links: Links): ClusterNetwork {
     ...network,
     faults: {
       cutModes: shared?.cutModes,
+      dropsPackets: shared?.dropsPackets,
       distributions: shared?.distributions,
       packetEffects: shared?.packetEffects,
       shapesClients: shared?.shapesClients,
@@ -216,7 +217,7 @@ async function openNamespaceNetwork({
     place: (node) => ({ prefix: network.commandPrefix(node), sandbox: { hostName: node, hosts } }),
     setListenAddress: async (node, at) => {
       if (at !== null) network.watchListeners(node);
-      await links?.setUpstream(
+      await network.links?.setUpstream(
         node,
         at === null ? null : { host: network.hostOf(node), port: at.port },
       );

@@ -44,6 +44,12 @@ const UNKNOWN_SNAPSHOTS: Remark = {
   isOptIn: true,
 };
 
+/** A proxy accepts every connection, and delivers every close. */
+const NO_PULLED_CABLES: Remark = {
+  what: "connections that time out or are refused",
+  why: "proxies accept them all; that needs --network namespaces",
+};
+
 /**
  * Lists the subjects of a search, beginning with the test itself. A further test that does not fit
  * the options of that one is listed as not tested.
@@ -66,6 +72,8 @@ export function listSubjects(first: ResolvedTest): {
   const { info, tolerance } = first.database;
   const knowsSnapshots = info.isBuiltIn || tolerance.writesUntilSnapshot !== undefined;
   const untested: Remark[] = knowsSnapshots ? [] : [UNKNOWN_SNAPSHOTS];
+  const hasProxies = test.network === "proxies" && test.simulated !== true;
+  if (hasProxies && test.nodes.length > 1) untested.push(NO_PULLED_CABLES);
   for (const { name, options } of listFurtherTests(first)) {
     const other = resolveTest(withOptions(loaded, options), test.seed);
     if (other.ok) {

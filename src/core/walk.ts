@@ -23,6 +23,14 @@ export const WAY_NAMES = [
   "up",
 ] as const;
 
+/** The ways that can drop packets. TCP needs both directions, so a one-way cut can only hold messages. */
+export const TWO_WAY_CUTS: readonly (typeof WAY_NAMES)[number][] = [
+  "cut off",
+  "paused and cut off",
+  "cut off from one",
+  "split from as many",
+];
+
 export const SERVED_ENDS = [
   "write",
   "read",
@@ -65,6 +73,11 @@ export interface WalkStep extends Sides {
   readonly way: (typeof WAY_NAMES)[number];
   /** The latency to nodes that are "lagging". Default: none. */
   readonly lagMs?: number;
+  /**
+   * Whether its cut is like a pulled cable: new connections time out, and a close can get lost. Only
+   * the `TWO_WAY_CUTS` can have that. Default: no, and the cut holds the messages, which is quicker.
+   */
+  readonly dropsPackets?: boolean;
   /** Whether clients compete, so that the step begins right after an acknowledgement. Default: no. */
   readonly isBusy?: boolean;
   /**
@@ -125,6 +138,7 @@ function normalizeStep(step: WalkStep): WalkStep {
     present: step.present,
     way,
     ...(way === "lagging" && { lagMs }),
+    ...(step.dropsPackets === true && TWO_WAY_CUTS.includes(way) && { dropsPackets: true }),
     ...(isBusy === true && { isBusy }),
     ...(hasSlowSyncs === true && isBusy !== true && { hasSlowSyncs }),
     restarts,
@@ -168,6 +182,7 @@ function describeStep(nodes: readonly string[]): z.ZodType<WalkStep> {
         present: side,
         way: oneOf(WAY_NAMES),
         lagMs: upTo(99_999, "a time").positive("a time").exactOptional(),
+        dropsPackets: flag,
         isBusy: flag,
         hasSlowSyncs: flag,
         restarts: listOfNodes,

@@ -370,6 +370,7 @@ function describeState(fault: RecordedFault, nodes: readonly string[], isOver: b
     to,
     signal,
     flap,
+    mode,
     clients = null,
   } = fieldsOf(done);
   const targets = formatList(
@@ -401,9 +402,16 @@ function describeState(fault: RecordedFault, nodes: readonly string[], isOver: b
   return (
     (cuts.join(", ").replaceAll("client:", "client ") || other) +
     (flap ? " repeatedly" : "") +
-    (isOver ? " briefly" : "")
+    (isOver ? " briefly" : "") +
+    (CUT_REMARKS.get(mode) ?? "")
   );
 }
+
+/** Some defects need a connection that times out or breaks, which a cut that holds messages never has. */
+const CUT_REMARKS = new Map<Json | undefined, string>([
+  ["drop", " (packets dropped)"],
+  ["reset", " (connections reset)"],
+]);
 
 /** Such as ` at n1`, if these are links of just one node. */
 function locate(links: Json | undefined, nodes: readonly string[]): string {

@@ -32,6 +32,7 @@ interface Lists {
   readonly way: readonly WalkStep["way"][];
   readonly away: readonly Exclude<Group, "none" | "all">[];
   readonly lagMs: readonly number[];
+  readonly dropsPackets: readonly boolean[];
   readonly isBusy: readonly boolean[];
   readonly hasSlowSyncs: readonly boolean[];
   readonly restarts: readonly Group[];
@@ -94,6 +95,7 @@ const USUAL: Lists = {
   ],
   away: ["one", "minority"],
   lagMs: [15, 30, 60, 120, 170, 240],
+  dropsPackets: [false],
   isBusy: [false],
   hasSlowSyncs: [false],
   // A start costs as much processor time as several steps without one.
@@ -159,11 +161,11 @@ export const MIXES = {
     isSwarm: true,
     aim: { situation: "isolated-write", steps: [{ way: ["cut off"] }] },
   },
-  // Restarts and leases.
+  // Restarts and leases. Most of its cuts only hold messages, since TCP is slow to go on after a loss.
   usual: {
     share: 2,
     isAllowed: hasOutages,
-    steps: times(10, {}),
+    steps: times(10, { dropsPackets: [false, false, false, true] }),
     isSwarm: true,
     aim: {
       situation: "isolated-read",
@@ -219,13 +221,14 @@ export const MIXES = {
     ],
     aim: { situation: "far-behind", steps: [{}, { way: ["cut off", "killed"] }] },
   },
-  // Timers, and hints that expire.
+  // Timers, hints that expire, and connections that time out.
   long: {
     share: 1,
     isAllowed: hasOutages,
     steps: times(3, {
       ...PLAIN,
       way: ["cut off", "cut off", "cut off", "cut off from one", "paused"],
+      dropsPackets: [true],
       until: ["timers"],
       reads: [6],
     }),
@@ -325,7 +328,8 @@ function restrict(lists: Lists, input: PlanInput, allowed: Allowed): Lists {
   const { nodes } = input.test;
   const allowsAll = (faults: Parameters<typeof listEffects>[0]): boolean =>
     listEffects(faults).every((name) => allowed.faults.includes(name));
-  const canReset = input.database.support.faults.cutModes?.includes("reset") === true;
+  const { cutModes, dropsPackets = false } = input.database.support.faults;
+  const canReset = cutModes?.includes("reset") === true;
 
   const allowsEnd = (name: WalkStep["until"]): boolean => {
     const { countsMessages, needsRegisters } = ENDS[name];
@@ -350,6 +354,7 @@ function restrict(lists: Lists, input: PlanInput, allowed: Allowed): Lists {
         group === "none" || (restartAs.length > 0 && (allowed.hasFiles || group === "one")),
     ),
     restartAs,
+    dropsPackets: dropsPackets ? lists.dropsPackets : [],
     hasSlowSyncs: allowed.faults.includes(SLOW_DISK) ? lists.hasSlowSyncs : [],
     latency: lists.latency.filter((share) => share === 0 || allowed.faults.includes("delay")),
     until: lists.until.filter(allowsEnd),
@@ -492,6 +497,8 @@ function drawStep(lists: Lists, context: StepContext): WalkStep {
     away,
     present: nodes.length === 1 ? nodes : ordered.slice(away.length),
     lagMs: way === "lagging" ? draw("lagMs", 0) : undefined,
+    // The relay would count the messages that the kernel drops behind it.
+    dropsPackets: !ENDS[until].countsMessages && draw("dropsPackets", false),
     isBusy: draw("isBusy", false),
     hasSlowSyncs: draw("hasSlowSyncs", false),
     restarts: restarted.slice(0, sizes[draw("restarts", "none")]).toSorted(),
@@ -567,8 +574,9 @@ export function buildTakeovers(input: PlanInput, cast: Cast, isRepeated = false)
   if (way === undefined || nodes.length < 2 || !hasFailover) return null;
 
   const absentWrites = way.endsWith("cut off") ? 8 : 0;
+  const { dropsPackets } = input.database.support.faults;
   const steps = nodes.map((node) =>
-    takeAway([node], nodes, { way, absentWrites, until: "takeover" }),
+    takeAway([node], nodes, { way, dropsPackets, absentWrites, until: "takeover" }),
   );
   const rest = isRepeated ? [{ ...steps[0]!, way: "up", until: "timers" } as const] : [];
   const walk = buildWalk(input, { holdMs: cast.holdMs, steps: [...rest, ...steps] }, cast);
@@ -601,7 +609,7 @@ export function buildFailures(
 const takeAway = (
   away: readonly string[],
   nodes: readonly string[],
-  rest: Pick<WalkStep, "way" | "absentWrites" | "until">,
+  rest: Pick<WalkStep, "way" | "dropsPackets" | "absentWrites" | "until">,
 ): WalkStep => ({
   ...rest,
   away,

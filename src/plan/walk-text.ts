@@ -18,6 +18,7 @@ import {
   normalizeWalk,
   RESTART_NAMES,
   SERVED_ENDS,
+  TWO_WAY_CUTS,
   WAY_NAMES,
   type Walk,
   type WalkStep,
@@ -34,6 +35,7 @@ export function formatStep(step: WalkStep): string {
   const count = endsByCounting(step) ? `${messages} ` : "";
   const clauses = [
     `${away.join(" ")} ${way}${step.lagMs ? ` by ${step.lagMs}ms` : ""}`,
+    step.dropsPackets && TWO_WAY_CUTS.includes(way) && "packets dropped",
     step.isBusy
       ? "under load"
       : step.hasSlowSyncs && `${way === "up" ? "" : "as leader "}after slow syncs`,
@@ -55,6 +57,7 @@ const STEP = new RegExp(
   [
     `^(?<away>[^,]+?) (?<way>${WAY_NAMES.join("|")})`,
     "((?<=lagging) by (?<lag>[1-9]\\d{0,4})ms|(?<!lagging))",
+    `(?<drops>(?<=${TWO_WAY_CUTS.join("|")}), packets dropped)?`,
     "((?<busy>, under load)|(?<syncs>, ((?<= up, )|(?<! up, )as leader )after slow syncs))?",
     `(, (?<restartAs>${RESTART_NAMES.join("|")}) (?<restarts>[^,]+))?`,
     `(, (?<action>[\\w-]+) on (?<target>[^, ]+) (?<when>${MOMENTS.join("|")}) that)?`,
@@ -67,7 +70,7 @@ const STEP = new RegExp(
 );
 
 const STEP_FORM = [
-  '"NODES WAY[, under load|[as leader] after slow syncs][, RESTART NODES][, ACTION on NODE before|during|after that][, [very] slow links][, N writes to it], until END at NODES[, N reads]"',
+  '"NODES WAY[, packets dropped][, under load|[as leader] after slow syncs][, RESTART NODES][, ACTION on NODE before|during|after that][, [very] slow links][, N writes to it], until END at NODES[, N reads]"',
   `WAY is one of: ${WAY_NAMES.join(", ").replace("lagging", "lagging by Nms")}`,
   `RESTART is one of: ${RESTART_NAMES.join(", ")}`,
   `END is one of: ${[...SERVED_ENDS, ...COUNTED_ENDS.map((end) => `N ${end}`)].join(", ")}`,
@@ -115,6 +118,7 @@ function parseStep(line: string, nodes: readonly string[]): WalkStep | string {
     action,
     way: WAY_NAMES.find((name) => name === words["way"])!,
     lagMs: words["lag"] === undefined ? undefined : Number(words["lag"]),
+    dropsPackets: words["drops"] !== undefined,
     isBusy: words["busy"] !== undefined,
     hasSlowSyncs: words["syncs"] !== undefined,
     latency: Object.entries(LATENCIES).find(([name]) => name === words["latency"])?.[1] ?? 0,

@@ -39,9 +39,11 @@ import {
 } from "./cast.js";
 import { describeDraws } from "./drawn-faults.js";
 
+type WayOptions = Sides & Pick<WalkStep, "lagMs" | "dropsPackets">;
+
 /** A way to take nodes away, or to hinder them. */
 interface Way {
-  readonly faults: (step: Sides & Pick<WalkStep, "lagMs">, holdMs: number) => readonly Fault[];
+  readonly faults: (step: WayOptions, holdMs: number) => readonly Fault[];
   /** The fewest nodes that it takes. Default: 2. */
   readonly nodesMin?: number;
   /** Set if a leader may stay in office although it cannot serve, so that waiting is in vain. */
@@ -52,8 +54,9 @@ interface Way {
   readonly comesFirst?: true;
 }
 
-const cutBetween = (...sides: readonly (readonly string[])[]): Fault =>
-  cut(completeGrudge(sides), "hold");
+/** Cuts the absent nodes off from the first `count` of the others. */
+const cutAway = ({ away, present, dropsPackets }: WayOptions, count = present.length): Fault =>
+  cut(completeGrudge([away, present.slice(0, count)]), dropsPackets ? "drop" : "hold");
 
 const delay = (links: readonly Link[], latencyMs = 0): Fault => ({
   f: "delay",
@@ -71,7 +74,7 @@ const slowDisk = (who: readonly string[], on: keyof typeof SLOW_DISK_MS): Fault 
 });
 
 export const WAYS: Record<WalkStep["way"], Way> = {
-  "cut off": { faults: ({ away, present }) => [cutBetween(away, present)] },
+  "cut off": { faults: (step) => [cutAway(step)] },
   // The messages on their way are lost, whereas a cut only holds them up.
   disconnected: {
     faults: ({ away, present }) => [cut(completeGrudge([away, present]), "reset")],
@@ -82,7 +85,7 @@ export const WAYS: Record<WalkStep["way"], Way> = {
   // Their answers can be stale only if the others have written meanwhile.
   "paused and cut off": {
     needsWrite: true,
-    faults: ({ away, present }) => [cutBetween(away, present), { f: "pause", who: away }],
+    faults: (step) => [cutAway(step), { f: "pause", who: step.away }],
   },
   "cannot send": { faults: ({ away, present }) => [cutOneWay(away, present, "hold")] },
   "cannot receive": {
@@ -91,12 +94,12 @@ export const WAYS: Record<WalkStep["way"], Way> = {
   },
   // Two nodes compete for the others.
   "cut off from one": {
-    faults: ({ away, present }) => [cutBetween(away, present.slice(0, 1))],
+    faults: (step) => [cutAway(step, 1)],
     isPartial: true,
   },
   // Two against two. A fifth node reaches both sides.
   "split from as many": {
-    faults: ({ away, present }) => [cutBetween(away, present.slice(0, away.length))],
+    faults: (step) => [cutAway(step, step.away.length)],
     nodesMin: 4,
     isPartial: true,
   },

@@ -248,3 +248,14 @@ test("the finding of a walk has one name for its key", () => {
     expect(new Set(print(run).match(/\w*v4/g))).toEqual(new Set(["v4"]));
   }
 });
+
+test.each([
+  [{}, "n2 cut off.  "],
+  [{ mode: "drop" }, "n2 cut off (packets dropped).  "],
+  [{ mode: "reset" }, "n2 cut off (connections reset).  "],
+])("a story names the kind of a cut with the record %j", (record, words) => {
+  const grudge = { n1: ["n2"], n2: ["n1", "n3"], n3: ["n2"] };
+  const cut = begin("partition 1", { grudge, ...record });
+  const run = recordRun([[WALK, cut, write("n1", "x", 1), read("n2", "x", null)]]);
+  expect(print(run)).toContain(words);
+});

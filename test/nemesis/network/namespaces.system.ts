@@ -307,3 +307,53 @@ test.runIf(can)("namespaces work without root in a user namespace, if permitted"
   }
   expect(stdout, stderr).toBe("null\n");
 });
+
+/** Connects to the address for each line of its input, and prints what has become of that. */
+const DIALLER = `
+  process.stdin.on("end", () => process.exit()).on("data", () => {
+    const socket = require("node:net").connect({ port: ${PORT}, host: process.argv[1], timeout: 500 });
+    const end = (outcome) => (console.log(outcome), socket.destroy());
+    socket.on("connect", () => end("connected")).on("timeout", () => end("timed out"));
+    socket.on("error", (error) => end(error.code));
+  });
+`;
+
+test.runIf(can)(
+  "with a relay, a dial times out if packets are dropped, and is refused if its node is down",
+  async () => {
+    const relayed = await openNamespaces({ nodes: ["a", "b"], isRelayed: true });
+    const run = (node: string, program: string) => {
+      const [command = "", ...words] = relayed.commandPrefix(node);
+      return spawn(command, [...words, process.execPath, "-e", program, relayed.hostOf("b")]);
+    };
+    const server = run("b", PROGRAM);
+    const dialler = run("a", DIALLER);
+    const tryDial = async (): Promise<string> => {
+      dialler.stdin.write("\n");
+      return String(await once(dialler.stdout, "data")).trim();
+    };
+    const cutBoth = (mode: "hold" | "drop") =>
+      Promise.all([relayed.faults.cut("a", "b", mode), relayed.faults.cut("b", "a", mode)]);
+    // A busy machine can delay any answer, but it cannot make up one.
+    const awaitOutcome = (outcome: string) =>
+      waitUntil(outcome, async () => (await tryDial()) === outcome);
+
+    try {
+      await once(server.stdout, "data");
+      await cutBoth("hold");
+      await awaitOutcome("connected");
+      await cutBoth("drop");
+      expect(await tryDial()).toBe("timed out");
+      await Promise.all([relayed.faults.heal("a", "b"), relayed.faults.heal("b", "a")]);
+
+      await relayed.links!.setUpstream("b", null);
+      await awaitOutcome("ECONNREFUSED");
+      await relayed.links!.setUpstream("b", { host: relayed.hostOf("b"), port: PORT });
+      await awaitOutcome("connected");
+    } finally {
+      server.kill("SIGKILL");
+      dialler.kill("SIGKILL");
+      await relayed.close();
+    }
+  },
+);
