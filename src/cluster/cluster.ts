@@ -289,6 +289,9 @@ export class Cluster implements TestCluster {
 
   readonly time = REAL_TIME;
 
+  /** The nodes start right after the cluster is created. */
+  readonly startedAtMs = REAL_TIME.nowMs();
+
   readonly inspectFiles = () => this.#program.files?.inspect();
 
   /** The limits on the files that the programs of clients can reach. */

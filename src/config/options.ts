@@ -111,7 +111,7 @@ export const LOAD_OPTIONS = {
     { default: 1000 },
   ),
   recoveryTimeout: option(
-    "how long the database may take to serve again after a trial (default: twenty failovers and at least 30 s, plus the longest partition)",
+    "how long the database may take to serve again after a trial (default: the time for a start, which is at least 30 s, plus three failovers and the longest partition)",
     duration({ min: 0.1, max: 86_400 }, "s"),
   ),
   allowUntested: option("accept runs without successful operations or effective faults", SWITCH),

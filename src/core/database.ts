@@ -249,6 +249,8 @@ export interface Tolerance extends Parsed<typeof toleranceFields> {
    * Default: runs measure it.
    */
   readonly failoverMs?: number | null;
+  /** How long a node may take to become ready, ms, if the definition says so. */
+  readonly readyWithinMs?: number;
   /**
    * How long an empty node takes to get its data again, ms, or "checked" if the system has
    * `checkRepair`. Default: only dumps show that.
@@ -310,6 +312,8 @@ export interface StartContext {
 export interface StartedDatabase {
   readonly cluster: TestCluster;
   readonly clients: ClusterClients;
+  /** How long it took from the start of the first node until the cluster served, ms, if that is known. */
+  readonly firstStartMs?: number;
   /** Nodes that have exited since they were ready. They belong into the history. */
   readonly exits?: readonly NodeExit[];
   /**

@@ -331,11 +331,14 @@ export async function connectClients(
   const wanted = (hasEdgeCases ? listWantedEdgeCases(definition) : []).filter(
     (name) => !failedEdgeCases.includes(name) && !harmful.some(({ what }) => what === name),
   );
+  const readyMs = time.nowMs();
   const survey = await checkDefinition(cluster, chosen, context, {
     edgeCases: intactEdgeCases === undefined && !isPlain ? wanted : [],
     isOneByOne: earlierExits !== null,
     isFresh: test.expectedChecks.includes("linearizable"),
   });
+  const servedMs = survey?.workedAtMs ?? readyMs;
+  const firstStartMs = servedMs - (cluster.startedAtMs ?? servedMs);
   const exits = survey?.exits ?? [];
   const tried = survey?.results.edgeCases ?? null;
   let unusual: DataCoverage = {};
@@ -406,7 +409,7 @@ export async function connectClients(
     replyAdvice: adviseOnReplies(definition),
   };
 
-  const started = { cluster, exits, data, clients, harm, replyForms: forms.list() };
+  const started = { cluster, firstStartMs, exits, data, clients, harm, replyForms: forms.list() };
   if (test.workload.check?.name !== "watch") return started;
 
   // A subscriber takes no program from the pools, because only its exit ends its stream.
@@ -614,6 +617,7 @@ function readTolerance(definition: DatabaseDefinition): ConfiguredDatabase["tole
   const failoverMs = failover === "never" ? null : failover && toMilliseconds(failover);
   return {
     failoverMs,
+    readyWithinMs: definition.readyWithin && toMilliseconds(definition.readyWithin),
     repair: typeof repair === "object" ? "checked" : repair && toMilliseconds(repair),
     survives,
     withoutFaults,

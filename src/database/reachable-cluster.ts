@@ -9,6 +9,8 @@ import type { ProgramPools } from "./program-pool.js";
 
 export type ReachableCluster = TestCluster & {
   endpointOf(node: string, client?: string): Endpoint;
+  /** When kvtest began to start the nodes, on the cluster's clock. Absent if they were running. */
+  readonly startedAtMs?: number;
   /** Limits the files that client programs can use. Without it they see all that kvtest sees. */
   readonly boundary?: SharedBoundary;
   /** The client programs, which end with the cluster. */

@@ -22,7 +22,12 @@ import { PROBE_PREFIX } from "./prober.js";
 import { CLIENTS_PER_NODE, identify, type Replicas } from "./replicas.js";
 import type { Run } from "./run-context.js";
 import { awaitServed, tryReadsAndWrites } from "./serving.js";
-import { chooseProgressTimeout, chooseRecoveryTimeout, SHORT_TIMEOUT_MS } from "./wait-for.js";
+import {
+  chooseProgressTimeout,
+  chooseRecoveryTimeout,
+  REPAIR_MS,
+  SHORT_TIMEOUT_MS,
+} from "./wait-for.js";
 import { checkDisk } from "./watches.js";
 
 /** Replicas that keep changing for this many times the timeout count as never coming to rest. */
@@ -45,8 +50,6 @@ const IDLE_MAX_MS = 5000;
  * replica to another, so the wait is short.
  */
 const LOST_AFTER_MS = 3000;
-/** How long replicas may differ by default. A store that repairs itself every 30 s gets two turns. */
-export const REPAIR_MS = 60_000;
 
 /** Without a dump, only the probes of this many latest attempts are looked for. */
 const PROBES_READ = 10;
@@ -78,7 +81,8 @@ export async function compareReplicas(
     (replicas.isLast || isUndecided || comparison.lacksWrites()) && !tracker.hasFailed;
 
   // Only a verdict that is still open is worth a minute. Checking the history takes time, so that
-  // is done once: when the short wait is over, or the cluster could be parked.
+  // is done once: when the short wait is over, or the cluster could be parked. Until then the user
+  // sees the longer limit, because one that is shown must not grow.
   const expectedMs = findConvergenceLimit(run.test.limits ?? []);
   let limit: ReplicaWait["limit"];
   let isParkingDue = false;
@@ -93,7 +97,15 @@ export async function compareReplicas(
     else if (isParkingDue || time.nowMs() - startMs >= shortMs) {
       limit ??= replicas.isRequired && run.hasViolation?.() !== true ? "default" : "shortened";
     }
-    return limit === "default" ? Math.max(shortMs, REPAIR_MS) : shortMs;
+    const mayBeOpen = limit === "default" || (limit === undefined && replicas.isRequired);
+    return mayBeOpen ? Math.max(shortMs, REPAIR_MS) : shortMs;
+  };
+
+  // Nodes that serve, and exchange their writes only now and then, have the time of any other repair.
+  const isRecovering = (): boolean => {
+    if (comparison.isReplicating) return false;
+    if (!comparison.isServing || run.test.recoveryTimeoutMs !== undefined) return true;
+    return chooseRepairTimeout() <= chooseRecoveryTimeout(run);
   };
 
   const chooseTimeout = (): number => {
@@ -101,7 +113,7 @@ export async function compareReplicas(
     if (run.refuted?.signal.aborted) return REST_MS / 2;
     if (comparison.isLoss) return Math.min(LOST_AFTER_MS, chooseProgressTimeout(run));
     if (!isWorthWaiting()) return SHORT_TIMEOUT_MS;
-    return comparison.isReplicating ? chooseRepairTimeout() : chooseRecoveryTimeout(run);
+    return isRecovering() ? chooseRecoveryTimeout(run) : chooseRepairTimeout();
   };
 
   const startMs = time.nowMs();
@@ -188,7 +200,7 @@ export async function compareReplicas(
   history.record("replicas", {
     outcome,
     waitedMs: outcome === "stalled" ? waitedMs : Math.round(time.nowMs() - startMs),
-    limit: outcome === "stalled" && !comparison.isReplicating ? "recovery" : limit,
+    limit: outcome === "stalled" && isRecovering() ? "recovery" : limit,
     nodes: replicas.readers.map(({ node }) => node),
     skipped: replicas.skipped,
     behind: outcome === "stalled" ? comparison.listBehind() : [],
@@ -222,6 +234,8 @@ class Comparison {
   isRead = false;
   /** Whether the probes of some attempt have reached every replica. */
   isReplicating = false;
+  /** Whether the latest probes were all refused. */
+  #refusesWrites = false;
   readonly #run: Run;
   readonly #replicas: Replicas;
   readonly #keys: readonly string[];
@@ -240,6 +254,11 @@ class Comparison {
   /** Whether new writes arrive and the replicas are equal, so that what they lack is lost. */
   get isLoss(): boolean {
     return this.isReplicating && this.differing.length === 0;
+  }
+
+  /** Whether every replica answers, and no attempt to write has just failed. */
+  get isServing(): boolean {
+    return this.isRead && !this.#refusesWrites;
   }
 
   get hasProbed(): boolean {
@@ -325,6 +344,7 @@ class Comparison {
       clients.homes.map((node, i) => prober.send("write", node, "routed", keys[i])),
     );
     const written = keys.filter((_, i) => answers[i]!.type === "ok");
+    this.#refusesWrites = written.length === 0;
     if (written.length > 0) this.#probes.push(written);
   }
 

@@ -31,7 +31,7 @@ import { shorten } from "../core/exchange-text.js";
 import { countMissing } from "../core/log.js";
 import type { ProbeKind } from "./prober.js";
 import type { Run } from "./run-context.js";
-import { findFailoverMs, findRecoveryLimit, type Wait, type Waited, waitFor } from "./wait-for.js";
+import { ELECTIONS, findFailoverMs, findRecoveryLimit, type Wait, type Waited, waitFor } from "./wait-for.js";
 import { checkDisk, watchStarvation } from "./watches.js";
 
 /** Only a client can show this service. A probe that writes shows the service "write". */
@@ -49,8 +49,8 @@ export interface ServiceWait extends Wait {
   readonly suspected?: Pattern;
 }
 
-/** An election may end in a tie twice. A quick failover does not make a restart any quicker. */
-const findParkingMs = (run: Run): number => 3 * Math.max(FAILOVER_MS, findFailoverMs(run));
+/** A quick failover does not make a restart any quicker. */
+const findParkingMs = (run: Run): number => ELECTIONS * Math.max(FAILOVER_MS, findFailoverMs(run));
 
 /**
  * Waits like `waitFor`, and parks the cluster if nothing progresses for a few failovers. If the wait had
@@ -71,6 +71,15 @@ export async function awaitServed(
   let measureStarvation = (): number => 0;
   const isRecovery = (): boolean => wait.timeoutMs() === findRecoveryLimit(run);
 
+  // While its search goes on, a parked cluster can wait at no cost. Only a limit of the user ends that
+  // earlier. The longer time is shown from the beginning, so that the limit does not grow.
+  const timeoutMs = (): number => {
+    const ownMs = wait.timeoutMs();
+    const mayBeParked = isParked || time.nowMs() - startMs < ownMs;
+    const mayGoOn = mayBeParked && isRecovery() && run.test.recoveryTimeoutMs === undefined;
+    return Math.max(ownMs, mayGoOn ? (run.searchEndsMs ?? 0) - startMs : 0);
+  };
+
   const poll: Wait["poll"] = async () => {
     const seen = await wait.poll();
     if (seen !== false) quietSinceMs = time.nowMs();
@@ -87,16 +96,14 @@ export async function awaitServed(
     wait.onParked?.();
     observer.waiting(wait.suspected ?? "no service");
     const flag = isRecovery() ? " (--recovery-timeout)" : "";
+    const longer =
+      timeoutMs() > wait.timeoutMs()
+        ? `, but the wait goes on with the search, for ${formatDuration(timeoutMs())} in all`
+        : "";
     observer.note(
-      `kvtest: no fault is in effect, but ${why}. The limit is ${formatDuration(wait.timeoutMs())}${flag}.`,
+      `kvtest: no fault is in effect, but ${why}. The limit is ${formatDuration(wait.timeoutMs())}${flag}${longer}.`,
     );
     return seen;
-  };
-
-  // While its search goes on, waiting costs nothing. Only a limit of the user ends that earlier.
-  const timeoutMs = (): number => {
-    const mayGoOn = isParked && isRecovery() && run.test.recoveryTimeoutMs === undefined;
-    return Math.max(wait.timeoutMs(), mayGoOn ? (run.searchEndsMs ?? 0) - startMs : 0);
   };
 
   tracker.beginWait(history.events);

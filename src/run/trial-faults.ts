@@ -12,6 +12,7 @@ import { noteChange } from "./changed-nodes.js";
 import { findLeader } from "./find-leader.js";
 import { isHealthy } from "./recovery.js";
 import type { Run } from "./run-context.js";
+import { findStartLimit } from "./wait-for.js";
 
 interface RunningFault extends TimedFault {
   readonly reverting: AbortController;
@@ -45,6 +46,8 @@ export class TrialFaults {
       injector: {
         journal: run.journal,
         time: run.time,
+        // Starting a node is the slowest thing that a fault does.
+        operationTimeoutMs: findStartLimit(run),
         acceptsRefusal: async (name) =>
           (comesAgain(name) || run.changes.succeeded.has(name)) &&
           this.#running.size === 1 &&

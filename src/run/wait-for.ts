@@ -71,8 +71,12 @@ export async function waitFor(
 export const SHORT_TIMEOUT_MS = 1500;
 /** The least time for which a working database may show no progress. */
 const PROGRESS_TIMEOUT_MS = 8000;
-/** A correct Consul has needed eleven failovers on a busy machine, and 33 s. */
-const RECOVERY = { failovers: 20, minMs: 30_000 };
+/** On a busy machine, a correct Consul with a failover of 3 s has needed 33 s to serve again. */
+const START_MIN_MS = 30_000;
+/** An election may end in a tie twice. */
+export const ELECTIONS = 3;
+/** How long replicas may differ by default. A store that repairs itself every 30 s gets two turns. */
+export const REPAIR_MS = 60_000;
 
 /**
  * How long a working database may show no progress. After a partition, TCP may wait as long again
@@ -101,20 +105,53 @@ export const chooseRecoveryTimeout = (run: Run): number =>
 export const findFailoverMs = ({ baseline, database }: Run): number =>
   ifKnown(baseline.failover)?.ms ?? database.tolerance.failoverMs ?? FAILOVER_MS;
 
-/**
- * How long the database may take to serve again. It does not change while no fault is in effect.
- *
- * TCP doubles the pause between its retransmissions, so after a partition it may stay silent for as
- * long again (RFC 6298, section 5.5).
- */
-export function findRecoveryLimit(run: Run): number {
-  const { test, tracker } = run;
-  const usualMs = Math.max(
-    RECOVERY.minMs,
-    RECOVERY.failovers * findFailoverMs(run),
-    // What the user allows is no failure.
-    2 * test.timeoutMs,
-    findLongestLimit(test.limits ?? [], ["recovery", "outage", "converges within"]) ?? 0,
-  );
-  return test.recoveryTimeoutMs ?? 1000 * Math.ceil((usualMs + tracker.longestCutMs) / 1000);
+/** What the time of a recovery follows from. All times are in ms, and 0 if there is none. */
+export interface RecoveryFacts {
+  /** What `readyWithin` of the definition allows. */
+  readonly readyWithinMs: number;
+  /** How long this cluster took from its first start until it served. */
+  readonly firstStartMs: number;
+  readonly failoverMs: number;
+  readonly longestCutMs: number;
+  /** The longest time that the test allows for two requests, an outage or the convergence. */
+  readonly allowedMs: number;
 }
+
+/** The time for a node to start. A restart has more to load than the first start. */
+const computeStartLimit = (facts: Pick<RecoveryFacts, "readyWithinMs" | "firstStartMs">): number =>
+  Math.max(START_MIN_MS, facts.readyWithinMs, 2 * facts.firstStartMs);
+
+/**
+ * The one rule for how long a store may take to serve again, in whole seconds. Its nodes may have to
+ * start, and then to hold elections. TCP doubles the pause between its retransmissions, so after a
+ * partition it may stay silent for as long again (RFC 6298, section 5.5).
+ *
+ * The times are added. With a large factor, one slow election would turn the limit into minutes.
+ */
+export function computeRecoveryLimit(facts: RecoveryFacts): number {
+  const usualMs = computeStartLimit(facts) + ELECTIONS * facts.failoverMs;
+  return 1000 * Math.ceil((Math.max(usualMs, facts.allowedMs) + facts.longestCutMs) / 1000);
+}
+
+function listRecoveryFacts(run: Run): RecoveryFacts {
+  const { test, tracker, database, firstStartMs = 0 } = run;
+  const expectedMs = findLongestLimit(test.limits ?? [], [
+    "recovery",
+    "outage",
+    "converges within",
+  ]);
+  return {
+    readyWithinMs: database.tolerance.readyWithinMs ?? 0,
+    firstStartMs,
+    failoverMs: findFailoverMs(run),
+    longestCutMs: tracker.longestCutMs,
+    allowedMs: Math.max(2 * test.timeoutMs, expectedMs ?? 0),
+  };
+}
+
+/** How long a node may take to start again. */
+export const findStartLimit = (run: Run): number => computeStartLimit(listRecoveryFacts(run));
+
+/** How long the database may take to serve again. It does not change while no fault is in effect. */
+export const findRecoveryLimit = (run: Run): number =>
+  run.test.recoveryTimeoutMs ?? computeRecoveryLimit(listRecoveryFacts(run));

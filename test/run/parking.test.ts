@@ -136,7 +136,7 @@ test.each<[string, (moment: Moment) => boolean, RegExp]>([
 
   expect(status).toBe("invalid");
   expect(notes).toEqual([expect.stringMatching(says), RESTART_NOTE]);
-  expect(notes[0]).toMatch(/The limit is 40\ss \(--recovery-timeout\)/);
+  expect(notes[0]).toMatch(/The limit is 36\ss \(--recovery-timeout\)/);
   expect(parkedAt).toBeGreaterThan(8);
   expect(parkedAt).toBeLessThan(10);
 });
@@ -167,7 +167,7 @@ longTest("a store fails exactly if its outage outlasts the limit and the search"
     userS: fc.constantFrom(undefined, undefined, 15, 110),
   });
   const property = fc.asyncProperty(cases, async ({ outageS, failoverS, searchS, userS }) => {
-    const limitS = userS ?? Math.max(30, 20 * failoverS, searchS);
+    const limitS = userS ?? Math.max(30 + 3 * failoverS, searchS);
     // The trial takes some of the time of the search, and the clients send only now and then.
     fc.pre(Math.abs(outageS - limitS) > 4);
 
@@ -181,8 +181,8 @@ longTest("a store fails exactly if its outage outlasts the limit and the search"
 
   // Each of the four things that can set the limit, with an outage just below it and one just above.
   const limits = [
-    { limitS: 30, failoverS: 0.5, searchS: 0, userS: undefined },
-    { limitS: 80, failoverS: 4, searchS: 60, userS: undefined },
+    { limitS: 32, failoverS: 0.5, searchS: 0, userS: undefined },
+    { limitS: 42, failoverS: 4, searchS: 0, userS: undefined },
     { limitS: 60, failoverS: 2, searchS: 60, userS: undefined },
     { limitS: 15, failoverS: 2, searchS: 60, userS: 15 },
   ] as const;
@@ -216,7 +216,7 @@ test("a store that hangs in the middle of a trial is parked there, and gets its 
 
   expect([failed, notes.slice(1)]).toEqual([["recovered"], [RESTART_NOTE]]);
   expect(parkedAt).toBeLessThan(10);
-  // After the limit of 40 s, the restart and the read-back take some more.
+  // After the limit of 36 s, the restart and the read-back take some more.
   expect(endedAt).toBeLessThan(60);
 });
 
@@ -238,7 +238,7 @@ longTest.each([
   });
 
   expect(failed).toEqual(["recovered"]);
-  expect(because).toMatch(/4\d s after its first requests/);
+  expect(because).toMatch(/3\d s after its first requests/);
   expect(notes).toEqual([expect.stringMatching(says), RESTART_NOTE]);
   expect(parkedAt).toBeLessThan(35);
 });

@@ -58,11 +58,11 @@ const KINDS = [
 ];
 
 longTest.each(KINDS)(
-  "%s: a store that stops serving %s is invalid, after twenty failovers",
+  "%s: a store that stops serving %s is invalid, after its limit",
   async (workload, kind, name) => {
     const { summary, notes } = await judge(workload, (f, seconds) => f === kind && seconds > 4);
-    expect(summary).toMatch(new RegExp(`^invalid: .* 4\\d s after .*no ${name} succeeds`));
-    expect(notes[0]).toMatch(/no fault is in effect, but .*try again.* limit is 40/);
+    expect(summary).toMatch(new RegExp(`^invalid: .* 3\\d s after .*no ${name} succeeds`));
+    expect(notes[0]).toMatch(/no fault is in effect, but .*try again.* limit is 36/);
   },
 );
 
@@ -89,6 +89,6 @@ longTest.each(["list-append", "set", "total-queue"])(
   "%s: a livelock that begins in the read-back is invalid",
   async (workload) => {
     const { summary } = await judge(workload, (_, __, phase) => phase === "final");
-    expect(summary).toMatch(/^invalid: .* 4\d s after /);
+    expect(summary).toMatch(/^invalid: .* 3\d s after /);
   },
 );

@@ -215,7 +215,7 @@ longTest("a store that serves again just after kvtest's own limit is not accused
     trials: [CALM],
     options: { recoveryTimeout: undefined },
     fails: ({ kind, node, isAfter }) =>
-      kind === "read" && node === "n2" && isAfter("recover", 40.5),
+      kind === "read" && node === "n2" && isAfter("recover", 36.5),
   });
   expect([summary, lost]).toEqual([expect.not.stringMatching(/^invalid/), ["read at n2"]]);
 });

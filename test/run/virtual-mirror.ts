@@ -39,6 +39,8 @@ export interface Mirror {
   readonly dumps: (node: Readonly<Node>, own: JsonObject, all: JsonObject) => JsonObject;
   /** If set, a node copies one key after the other at this interval, and not all after `repairMs`. */
   readonly keyRepairMs: number;
+  /** If set, all nodes copy what they lack at this interval. */
+  readonly exchangeMs: number;
   /** Whether a node says that it is up. Default: always. */
   readonly isResponding: (node: string) => boolean;
   /** How long a write takes. Default: no time. */
@@ -96,6 +98,14 @@ export async function runMirror(
       }
     }
     node.isRepaired = true;
+  };
+  let isExchanging = false;
+  const exchangeLater = (time: Time, intervalMs: number): void => {
+    isExchanging = true;
+    time.after(intervalMs, () => {
+      nodes.forEach(repair);
+      exchangeLater(time, intervalMs);
+    });
   };
   const repairKey = (key: string): void => {
     const held = nodes.flatMap(({ entries }) => entries.get(key) ?? []);
@@ -174,6 +184,7 @@ export async function runMirror(
   const result = await runService(
     ({ node: name, call, time }) => {
       const node = find(name);
+      if (!isExchanging && mirror.exchangeMs !== undefined) exchangeLater(time, mirror.exchangeMs);
       const serve = <T>(work: () => T): Promise<T> =>
         call(() => {
           if (!node.isUp) throw new Error("down");

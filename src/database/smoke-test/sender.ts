@@ -134,7 +134,7 @@ export class Sender {
     if (last === undefined) lines.push(`${node}: ${shorten(errorMessage(error))}`);
 
     const attempt = { ...request, value, error, reply, lastNode: last?.node ?? node, lines };
-    survey.hasWorked ||= shows(attempt);
+    if (shows(attempt)) survey.workedAtMs ??= survey.cluster.time.nowMs();
     survey.endAfterCrash();
     // Once the requests have worked, an error that has a correction is only a failed operation. A
     // large value can cause such an error.

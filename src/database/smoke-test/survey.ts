@@ -137,8 +137,8 @@ export class Survey {
   readonly exits: NodeExit[] = [];
   /** The duration of the slowest successful operation. */
   slowestMs = 0;
-  /** Whether a value was written and read back. */
-  hasWorked = false;
+  /** When a value was first written and read back, on the cluster's clock. */
+  workedAtMs: number | null = null;
   /** A request of a kind that has worked, and that no node answers any more. */
   hang: SentRequest | null = null;
   /** Called for each request that has had no reply for the grace period. */
@@ -172,6 +172,10 @@ export class Survey {
     this.clientNodes = typeof clientNodes === "object" ? clientNodes : this.nodes;
     this.waitMs = readyWithin ? toMilliseconds(readyWithin) : WAIT_MS;
     this.keyPrefix = `${options.keyPrefix}${PROBE_PREFIX}P`;
+  }
+
+  get hasWorked(): boolean {
+    return this.workedAtMs !== null;
   }
 
   /**

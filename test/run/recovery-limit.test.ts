@@ -1,0 +1,47 @@
+/** The rule for how long a store may take to serve again. */
+
+import { expect, test } from "vitest";
+import { computeRecoveryLimit, type RecoveryFacts } from "../../src/run/wait-for.js";
+import { longTest } from "../support/long-tests.js";
+import { CALM, runAilingStore } from "./ailing-store.js";
+import { runMirror } from "./virtual-mirror.js";
+
+const USUAL: RecoveryFacts = {
+  readyWithinMs: 0,
+  firstStartMs: 500,
+  failoverMs: 2000,
+  longestCutMs: 0,
+  allowedMs: 2000,
+};
+
+test.each<[string, Partial<RecoveryFacts>, number]>([
+  ["a start and three failovers", {}, 36],
+  ["the longest partition besides", { longestCutMs: 5000 }, 41],
+  ["what the definition allows for a start", { readyWithinMs: 120_000 }, 126],
+  ["twice the first start", { firstStartMs: 35_000 }, 76],
+  ["no minutes after one slow failover", { failoverMs: 15_000 }, 75],
+  ["what the test expects", { allowedMs: 90_000 }, 90],
+])("the limit has %s", (_, facts, seconds) => {
+  expect(computeRecoveryLimit({ ...USUAL, ...facts })).toBe(1000 * seconds);
+});
+
+test.each([
+  [{}, "invalid"],
+  [{ readyWithin: "2m" }, "valid"],
+])("a store that is back after 50 s, with the fields %j, is %s", async (fields, status) => {
+  const { summary } = await runAilingStore({
+    fails: ({ isAfter }) => isAfter("read", 50),
+    fields,
+    options: { recoveryTimeout: undefined },
+  });
+  expect(summary).toMatch(new RegExp(`^${status}:`));
+});
+
+longTest("nodes that exchange their writes only now and then have a minute to agree", async () => {
+  // Only the first requests, which try the definition, reach the other nodes at once.
+  const spreads = (key: string): boolean => key.includes("probeP");
+  const judge = async (exchangeMs: number) =>
+    (await runMirror({ spreads, exchangeMs }, {}, {}, [CALM])).verdict.status;
+
+  expect([await judge(50_000), await judge(200_000)]).toEqual(["valid", "invalid"]);
+});
