@@ -5,7 +5,7 @@
  * fault.
  */
 
-import { existsSync, mkdirSync, readdirSync, readFileSync, renameSync, rmSync } from "node:fs";
+import { existsSync, mkdirSync, readdirSync, renameSync, rmSync } from "node:fs";
 import { dirname, join } from "node:path";
 import type { ClockSetting, Target } from "../system.js";
 import { replaceFile } from "./files.js";
@@ -17,6 +17,8 @@ export interface FakeClock extends Required<Pick<Target, "setClock">> {
 
 const FOLDERS = ["/usr/lib", "/usr/local/lib", "/usr/lib64", "/opt/homebrew/lib"];
 const LIBRARY = "libfaketimeMT.so.1";
+/** The interval at which a clock that runs fast or slow is adjusted. */
+const STEP_MS = 10;
 
 /** Path of the library; null if libfaketime is not installed. */
 export function findFaketime(): string | null {
@@ -34,21 +36,40 @@ export function findFaketime(): string | null {
 /**
  * Creates a clock for one program, which shows the true time at first.
  *
+ * With a speed of its own, libfaketime would also stretch the timeouts of `epoll_wait` and `sleep`, and
+ * so the timers of the program. A clock with another rate therefore gains or loses in small steps.
+ *
  * @param file where the offset is written; its folder is created
- * @param pid returns the current process, or null while it is down. libfaketime applies a speed from
- * the start of the process.
  * @throws if libfaketime is not installed
  */
-export function createFakeClock(file: string, pid: () => number | null): FakeClock {
+export function createFakeClock(file: string): FakeClock {
   const library = findFaketime();
   if (library === null) throw new Error("libfaketime is not installed");
 
   mkdirSync(dirname(file), { recursive: true });
-  const write = (text: string): void => {
-    replaceFile(`${file}.new`, `${text}\n`);
+  const write = (offsetMs: number): void => {
+    replaceFile(`${file}.new`, `${formatSeconds(offsetMs)}\n`);
     renameSync(`${file}.new`, file);
   };
-  write(TRUE_TIME);
+  write(0);
+
+  let steps: NodeJS.Timeout | undefined;
+  const setClock = async (clock: ClockSetting | null): Promise<void> => {
+    const { offsetMs, rate } = clock ?? { offsetMs: 0, rate: 1 };
+    clearInterval(steps);
+    write(offsetMs);
+    if (rate === 1) return;
+
+    const startMs = performance.now();
+    const step = (): void => {
+      try {
+        write(offsetMs + (rate - 1) * (performance.now() - startMs));
+      } catch {
+        // The clock keeps its offset until the next step. If that lasts, the evidence shows it.
+      }
+    };
+    steps = setInterval(step, STEP_MS).unref();
+  };
 
   return {
     env: {
@@ -62,8 +83,7 @@ export function createFakeClock(file: string, pid: () => number | null): FakeClo
       // `removeFaketimeFiles`.
       FAKETIME_DISABLE_SHM: "1",
     },
-    setClock: async (clock) =>
-      write(clock === null ? TRUE_TIME : formatClock(clock, readStartMs(pid()))),
+    setClock,
   };
 }
 
@@ -79,31 +99,3 @@ export function removeFaketimeFiles(pid: number): void {
 
 const formatSeconds = (ms: number): string =>
   `${ms < 0 ? "-" : "+"}${(Math.abs(ms) / 1000).toFixed(6)}`;
-
-/**
- * The setting for the true time. It includes the speed, because libfaketime would otherwise keep the
- * previous speed.
- */
-const TRUE_TIME = "+0 x1";
-
-/**
- * Formats a setting for libfaketime. The library applies the speed from the start of the process, so
- * the offset subtracts what the clock would have gained until now.
- */
-function formatClock({ offsetMs, rate }: ClockSetting, startMs: number | null): string {
-  if (rate === 1) return `${formatSeconds(offsetMs)} x1`;
-  if (startMs === null) throw new Error("cannot set a clock rate: the program is not running");
-  return `${formatSeconds(offsetMs - (rate - 1) * (Date.now() - startMs))} x${rate}`;
-}
-
-/** Unit of start times in /proc/PID/stat (USER_HZ). */
-const TICKS_PER_SECOND = 100;
-
-/** Start time of the process, ms since 1970, accurate to about 10 ms. */
-function readStartMs(pid: number | null): number | null {
-  if (pid === null || !existsSync(`/proc/${pid}/stat`)) return null;
-  const line = readFileSync(`/proc/${pid}/stat`, "utf8");
-  const ticks = Number(line.slice(line.lastIndexOf(")") + 2).split(" ")[19] ?? 0);
-  const upMs = 1000 * Number(readFileSync("/proc/uptime", "utf8").split(" ")[0]);
-  return Date.now() - upMs + (1000 * ticks) / TICKS_PER_SECOND;
-}

@@ -540,7 +540,6 @@ async function openNodes(
   );
   const hardware = await openHardware(specs, (spec) =>
     program.openHardware(spec, {
-      pid: () => nodes[spec.index]?.pid ?? null,
       processes: () => runners[spec.index]!.processes.processes(),
       ready: () => nodes[spec.index]?.ready ?? null,
       journal,

@@ -161,7 +161,7 @@ const hardwarePath = ({ dir, spec }: ExternalHardwareOptions, what: string): str
   resolve(realpathSync(dir), "hardware", "nodes", spec.name, what);
 
 function createClock(options: ExternalHardwareOptions, address: Address): FakeClock {
-  const { env, setClock } = createFakeClock(hardwarePath(options, "clock"), options.pid);
+  const { env, setClock } = createFakeClock(hardwarePath(options, "clock"));
   const { readClock } = options.config;
   return {
     env,

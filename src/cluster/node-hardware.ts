@@ -48,8 +48,6 @@ export interface NodeHardware {
 
 /** Access to the state of the node, which is created after its hardware. */
 export interface NodeHardwareOptions {
-  /** The first process of the node, or null while the node is down. */
-  readonly pid: () => number | null;
   readonly processes: NonNullable<Target["processes"]>;
   /** The latest ready line of the node. */
   readonly ready: () => ReadyLine | null;

@@ -82,7 +82,7 @@ test.skipIf(noClock)(
   "an external program reads the requested clock skew, and the true time afterwards",
   async () => {
     let node: Program | null = null;
-    const clock = createFakeClock(join(folder, "clock"), () => node?.child.pid ?? null);
+    const clock = createFakeClock(join(folder, "clock"));
     node = program(CLOCK, clock.env);
     const running = node;
     const readClock = async (): Promise<number> => Number(await running.ask("time"));
@@ -145,7 +145,7 @@ test.skipIf(noClock)(
 test.skipIf(noClock)(
   "a clock fault is not effective if the program does not use the fake clock",
   async () => {
-    const clock = createFakeClock(join(folder, "idle"), () => null);
+    const clock = createFakeClock(join(folder, "idle"));
     const node = program(CLOCK);
     const target: Target = {
       name: "n1",
@@ -165,7 +165,7 @@ test.skipIf(noClock)(
 test.skipIf(noClock)(
   "heal removes the shared memory that the fake clock of a killed program leaves",
   async () => {
-    const clock = createFakeClock(join(folder, "killed"), () => null);
+    const clock = createFakeClock(join(folder, "killed"));
     const node = program(CLOCK, clock.env);
     await node.ask("time");
     const { child } = node;
@@ -182,3 +182,15 @@ test.skipIf(noClock)(
     expect(left()).toEqual([]);
   },
 );
+
+test.skipIf(noClock)("a slow clock leaves the timers of a program alone", async () => {
+  const clock = createFakeClock(join(folder, "slow"));
+  await clock.setClock({ offsetMs: 0, rate: 0.001 });
+  // At that speed the timer would take minutes. The library learns its setting when the clock is read.
+  const code = "Date.now(); setTimeout(() => process.exit(7), 300)";
+  const child = spawn(process.execPath, ["-e", code], { env: clock.env, timeout: 20_000 });
+  const [exitCode] = await once(child, "exit");
+  await clock.setClock(null);
+  removeFaketimeFiles(child.pid!);
+  expect(exitCode).toBe(7);
+});
