@@ -25,6 +25,7 @@ import {
 } from "./dead-ends.js";
 import { describeState } from "./describe-state.js";
 import type { ObjectCut } from "./object-cut.js";
+import type { ReducedOperation } from "./object-shrink.js";
 import { findBlockedOperation, type Start } from "./orders.js";
 
 interface Reason {
@@ -207,8 +208,9 @@ function nameOf(op: Operation): string {
  * Names an operation with its result, as in "client 2's dequeue returned 3". A result that says
  * nothing new is left out, as in "client 1's enqueue of 7".
  */
-function phraseOf(op: Operation): string {
+function phraseOf(op: ReducedOperation): string {
   if (op.type !== "ok") return `${nameOf(op)} (outcome unknown)`;
+  if (op.hasOnlyOthers) return `${nameOf(op)} returned only other elements`;
   if (op.f === "txn") return `${nameOf(op)} ${describeMicroOps(op.result ?? op.value)}`;
   const isResultTrivial =
     hasArgument(op) && (op.result === null || canonical(op.result) === canonical(op.value));

@@ -97,7 +97,7 @@ function shrinkOnce(
       const reduced =
         model.restrict === undefined || keptElements.size === elements.size
           ? op
-          : model.restrict(op, keptElements);
+          : markHidden(model.restrict(op, keptElements), op);
       return reduced === null ? [] : { op: reduced, piece };
     });
   };
@@ -133,3 +133,17 @@ function shrinkOnce(
     withReads: select(all, allReads).map(({ op }) => op),
   };
 }
+
+/** An operation of a counterexample. */
+export type ReducedOperation = Operation & {
+  /** Set if its result had elements, and none of them is among those that are considered. */
+  readonly hasOnlyOthers?: true;
+};
+
+const isEmptyList = (result: Operation["result"]): boolean =>
+  Array.isArray(result) && result.length === 0;
+
+const markHidden = (reduced: Operation | null, whole: Operation): ReducedOperation | null =>
+  reduced !== null && isEmptyList(reduced.result) && !isEmptyList(whole.result)
+    ? { ...reduced, hasOnlyOthers: true }
+    : reduced;

@@ -15,7 +15,7 @@ import { memoize } from "../base/memoize.js";
 import { accumulate, groupRows, pickRows } from "../history/int-columns.js";
 import { INFO, MISSED, NEVER, OK, type TxnHistory } from "../history/transaction-columns.js";
 import type { Separated } from "./repeats.js";
-import { lastRead, type VersionLists } from "./version-lists.js";
+import { endsWithRepetition, lastRead, type VersionLists } from "./version-lists.js";
 import type { Writers } from "./writers.js";
 
 /** The version of a key before the first write. */
@@ -284,6 +284,9 @@ const externalReads = (
     const contradictsOrder =
       isList && element >= 0 && mopLength[mop]! > versions.agreed[mopTarget[mop]!]!;
     if (contradictsOrder) continue;
+    // A list that ends with a repetition has later elements before it, so it is no version of its key.
+    const mayRepeat = isList && element >= 0 && versions.position[element] !== mopLength[mop]! - 1;
+    if (mayRepeat && endsWithRepetition(history, mop)) continue;
 
     readStart[reader + 1]!++;
     if (alternatives !== null && sources.has(mop)) {

@@ -133,3 +133,8 @@ export const lastRead = (history: TxnHistory, mop: number): number => {
   const length = history.mopLength[mop]!;
   return length === 0 ? INITIAL : history.lists[history.mopTarget[mop]!]![length - 1]!;
 };
+
+/** Whether the last element that a read of a list returned is also among its earlier ones. */
+export const endsWithRepetition = (history: TxnHistory, mop: number): boolean =>
+  history.lists[history.mopTarget[mop]!]!.indexOf(lastRead(history, mop)) <
+  history.mopLength[mop]! - 1;

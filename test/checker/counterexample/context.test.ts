@@ -58,7 +58,7 @@ test("a list that lost an element is explained by that element only", () => {
   const read = Array.from({ length: 20 }, (_, i) => i).filter((i) => i !== 7);
   const { because, found } = findCounterexample("list", [...all, ["read", null, read]]);
   expect(because).toBe(
-    "considering only element 7: after client 1's append of 7 the list is [7], but client 0's read returned []",
+    "considering only element 7: after client 1's append of 7 the list is [7], but client 0's read returned only other elements",
   );
   expect(found?.only).toEqual(["7"]);
 });

@@ -188,3 +188,14 @@ test.each(["[2 1 3]", "[1 3]", "[3]"])(
     ]);
   },
 );
+
+test("a list that ends with a repeated element is not said to lack those before it", () => {
+  const { details } = lists(`
+    0 invoke append k 1
+    1 invoke append k 2
+    0 ok     append k 1
+    1 ok     append k 2
+    2 invoke append k 3, r k
+    2 ok     append k 3, r k [1 2 1 3]`);
+  expect(details.anomalyTypes).toEqual(["duplicate-elements"]);
+});
