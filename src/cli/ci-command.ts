@@ -7,12 +7,14 @@
 
 import { Command } from "commander";
 import { uniqBy } from "es-toolkit";
+import { HOST_OPTIONS } from "../config/options.js";
 import { SUITE_FILES } from "../config/read-file.js";
 import { listTrials, selectSuite } from "../gate/select-tests.js";
 import { WALKING_TIME } from "../search/flags.js";
 import { UsageError } from "./exit.js";
 import { allowOnly } from "./given-options.js";
 import type { CiFlags } from "./run-ci.js";
+import { addOptions } from "./test-options.js";
 
 export function ciCommand(): Command {
   const command = new Command()
@@ -35,7 +37,7 @@ export function ciCommand(): Command {
     .option("--list", "list the tests and their mixes or trials, and run nothing")
     .option("--seed <n>", "seed for tests without one of their own, or of the only selected test");
 
-  return addResultOptions(command)
+  return addResultOptions(addOptions(command, HOST_OPTIONS))
     .addHelpText(
       "after",
       `

@@ -53,6 +53,8 @@ export interface HostDescription {
   readonly address: string;
   /** The port of the SSH server, which must stay reachable. */
   readonly controlPort: number;
+  /** The names of the environment variables that its nodes inherit. */
+  readonly variables: readonly string[];
 }
 
 /** Arguments and results are JSON values. */
@@ -137,7 +139,9 @@ const agent: HostAgent = {
     const ssh = await findSshServer();
     const address =
       ssh?.address ?? addresses.find(({ family }) => family === "IPv4")?.address ?? "127.0.0.1";
-    return { version, dir, replica: host.replica, address, controlPort: ssh?.port ?? SSH_PORT };
+    const controlPort = ssh?.port ?? SSH_PORT;
+    const variables = Object.keys(process.env);
+    return { version, dir, replica: host.replica, address, controlPort, variables };
   },
   now: async () => Date.now(),
   reflect: (port) =>

@@ -17,13 +17,7 @@ import { DATABASES } from "../database/known/catalogue.js";
 import { createMaelstromDatabase, findNodeProgram } from "../maelstrom/create-database.js";
 import { findPresetCall, type Given } from "../option.js";
 import { createReference, REFERENCE } from "../reference/reference.js";
-import {
-  HOST_OPTIONS,
-  NEMESIS_OPTIONS,
-  normalizeOptions,
-  splitSettings,
-  withOptions,
-} from "./options.js";
+import { NEMESIS_OPTIONS, normalizeOptions, splitSettings, withOptions } from "./options.js";
 import { findSuiteFile, locateIn, readConfigFile } from "./read-file.js";
 import { isTest, splitTest, type Test } from "./test.js";
 
@@ -262,8 +256,8 @@ export function reportUnusedFields(
   );
 }
 
-/** Runs, sweeps and campaigns choose their own faults, seeds and machines. */
-const SUITE_ONLY_OPTIONS = [...Object.keys({ ...NEMESIS_OPTIONS, ...HOST_OPTIONS }), "seed"];
+/** Runs, sweeps and campaigns choose their own faults and seeds. */
+const SUITE_ONLY_OPTIONS = [...Object.keys(NEMESIS_OPTIONS), "seed"];
 
 /** Divides `run` of a suite into what every command uses, and the names of the other fields. */
 function readSharedOptions(run: Given, problems: string[]) {

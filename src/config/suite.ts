@@ -11,7 +11,7 @@ import { quoteArgument } from "../core/quote-argument.js";
 import type { Origin, ResolvedTest, TestSource } from "../core/resolved-test.js";
 import type { SuiteTestReference } from "../core/test-spec.js";
 import { requireValue, UsageError } from "../core/usage-error.js";
-import type { DescribeField, Given } from "../option.js";
+import type { DescribeField, Given, GivenOptions } from "../option.js";
 import { REFERENCE } from "../reference/reference.js";
 import { findLoadOptions } from "./further-tests.js";
 import { addParts, isSingleTest, loadDatabase } from "./load.js";
@@ -141,14 +141,19 @@ const SEEDS_APART = 1009;
 /**
  * Reads a suite and resolves its tests. `given` is a file, or a directory to search, by default the
  * current one. Tests without a seed get one that derives from `seed`. Code in the file is executed.
+ * `flags` override the options of every test.
  * @throws UsageError with all problems
  */
-export async function loadSuite(given: string | undefined, seed: number): Promise<Suite> {
+export async function loadSuite(
+  given: string | undefined,
+  seed: number,
+  flags: GivenOptions = {},
+): Promise<Suite> {
   const { file, tests, problems, report } = await readSuite(given);
   const planned = tests.flatMap(({ loaded, ...test }, i): SuiteTest | [] => {
     if (loaded === null) return [];
 
-    const plan = resolveTest(loaded, (seed + i * SEEDS_APART) % 2 ** 32);
+    const plan = resolveTest(withOptions(loaded, flags), (seed + i * SEEDS_APART) % 2 ** 32);
     if (!plan.ok) {
       for (const problem of plan.problems) report(["tests", i, "run"], problem);
       return [];

@@ -16,16 +16,21 @@ export interface HostProgramOptions {
   readonly cwd: string;
   /** Files and folders in `cwd` that the program needs. Default: none. */
   readonly files?: readonly string[];
+  readonly warn: (text: string) => void;
 }
 
 /** Adapts a program so that its files are copied to the host of each node, where it starts. */
 export const createHostProgram = (
   program: NodeProgram,
-  { hosts, cwd, files: needed = [] }: HostProgramOptions,
+  { hosts, cwd, files: needed = [], warn }: HostProgramOptions,
 ): NodeProgram => ({
   ...program,
   launch: (spec, ready) => {
     const { result, files } = collectFiles(spec.dataDir, () => program.launch(spec, ready));
+    const given = [...hosts[spec.index]!.variables, ...Object.keys(result.env ?? {})];
+    const lacking = describeLacking(Object.keys(process.env), given);
+    if (lacking !== null && ready === null && spec.index === 0) warn(lacking);
+
     // If the definition names a working directory of its own, that is a path on the host.
     const directory =
       result.cwd === cwd ? join(hosts[spec.index]!.dir, WORKING_DIRECTORY) : result.cwd;
@@ -39,6 +44,20 @@ export const createHostProgram = (
     return createPlainHardware({ wipe });
   },
 });
+
+/** Variables that describe the user's session, or that npm and kvtest have set for themselves. */
+const OF_SESSION =
+  /^(_|npm_.*|KVTEST_.*|XDG_.*|SSH_.*|DBUS_.*|LC_.*|LS_COLORS|(COLOR)?TERM.*|(NO_)?COLOR|DISPLAY|EDITOR|INIT_CWD|NODE|OLDPWD|SHLVL)$/;
+
+/**
+ * Names the variables that a local node would inherit, and that one on a host lacks. They are not sent,
+ * because they may be secrets of this machine. Returns null if there are none.
+ */
+export function describeLacking(local: readonly string[], given: readonly string[]): string | null {
+  const lacking = local.filter((name) => !given.includes(name) && !OF_SESSION.test(name)).sort();
+  if (lacking.length === 0) return null;
+  return `nodes on hosts lack these variables, which local ones get: ${lacking.join(", ")} (to set one, add it to start.env of the definition)`;
+}
 
 /** Copies a file, or everything in a folder. */
 async function upload(host: RemoteHost, cwd: string, path: string): Promise<void> {

@@ -68,7 +68,7 @@ export async function startExternalCluster(
   const adapted =
     options.hosts === undefined
       ? program
-      : createHostProgram(program, { hosts: options.hosts, cwd, files: database.files });
+      : createHostProgram(program, { hosts: options.hosts, cwd, files: database.files, warn });
 
   const explainFiles = (message: string): string | null => {
     const output = [

@@ -1,9 +1,11 @@
 /** Chooses the tests and trials of a suite that are to run, and their seeds. */
 
 import { randomInt } from "node:crypto";
+import { pickBy } from "es-toolkit";
 import { createPlan } from "../config/choose-plan.js";
 import { listSubjects, narrowSearch, narrowTest } from "../config/further-tests.js";
 import { loadSuite, type Suite, type SuiteTest } from "../config/suite.js";
+import { quoteArgument } from "../core/quote-argument.js";
 import { UsageError } from "../core/usage-error.js";
 import { readSearchFlags, WALKING_TIME } from "../search/flags.js";
 import { findSeedOfPart, type Part, readWantedPart, WHOLE } from "../search/parts.js";
@@ -19,6 +21,9 @@ export interface SelectionOptions {
   readonly shard?: string;
   readonly seed?: string | number;
   readonly out?: string;
+  /** As in `kvtest run`. They override those of the suite. */
+  readonly hosts?: string;
+  readonly via?: string;
 }
 
 export interface SelectedTest {
@@ -50,6 +55,8 @@ export interface SelectedSuite {
   readonly part: Part | null;
   /** The options that all parts must have in common, as words. */
   readonly options: readonly string[];
+  /** The flags that say where the nodes run, which a command needs to repeat a test. Default: none. */
+  readonly placement?: readonly string[];
   /** The command line that repeats a campaign. A suite has one for each test. */
   readonly campaign?: string;
 }
@@ -74,7 +81,8 @@ export async function selectSuite(
 
   const unfinished = part && findUnfinished(flags.out ?? "runs", "suite", part);
   const seed = given.seed ?? unfinished?.header.seed ?? randomInt(2 ** 32);
-  const suite = await loadSuite(path, seed);
+  const placement = pickBy({ hosts: flags.hosts, via: flags.via }, (value) => value !== undefined);
+  const suite = await loadSuite(path, seed, placement);
 
   const allTests = suite.tests.map((test, index) => ({
     index,
@@ -114,6 +122,9 @@ export async function selectSuite(
     forMs,
     part,
     options: [`--for ${forMs}ms --runs ${repeat}`],
+    placement: Object.entries(placement).map(
+      ([name, value]) => `--${name} ${quoteArgument(value)}`,
+    ),
   };
 }
 

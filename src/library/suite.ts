@@ -25,6 +25,10 @@ export interface RunSuiteOptions extends CallOptions {
   readonly shard?: `${number}/${number}`;
   /** The seed for tests without one of their own, from 0 to 2^32 - 1. Default: a random one. */
   readonly seed?: number;
+  /** The remote hosts of all tests, such as "db-1,db-2,db-3". Default: as the suite says. */
+  readonly hosts?: string;
+  /** Opens a connection to the host {}. Default: as the suite says, or "ssh {}". */
+  readonly via?: string;
   /** Stops at the first violation, and skips the remaining tests. Default: false. */
   readonly failFast?: boolean;
 }
@@ -115,7 +119,17 @@ export async function runSuite(
 }
 
 async function readSuite(file: unknown, options: RunSuiteOptions): Promise<SelectedSuite> {
-  requireKnownOptions(options, ["only", "for", "runs", "jobs", "shard", "seed", "failFast"]);
+  requireKnownOptions(options, [
+    "only",
+    "for",
+    "runs",
+    "jobs",
+    "shard",
+    "seed",
+    "hosts",
+    "via",
+    "failFast",
+  ]);
   requireUnits(options);
   if (typeof file !== "string") {
     throw new UsageError("invalid suite:", [

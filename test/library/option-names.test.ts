@@ -62,6 +62,8 @@ test("kvtest ci has the options of runSuite", () => {
     jobs: true,
     shard: true,
     seed: true,
+    hosts: true,
+    via: true,
     failFast: true,
     out: true,
     signal: false,
