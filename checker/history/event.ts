@@ -62,6 +62,8 @@ export interface FaultEvent {
   readonly fault: string;
   /** This operation of another tool may have begun a fault, ended one, or neither. */
   readonly isUninterpreted?: true;
+  /** The error with which the operation of another tool ended, when it was to begin the fault. */
+  readonly error?: string;
   readonly value: Json;
 }
 

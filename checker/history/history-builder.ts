@@ -903,6 +903,7 @@ export class HistoryBuilder {
       phase: value(phase),
       fault: value(fault),
       value: value(record.value),
+      error: value(record.error) === null ? undefined : this.#values.text(record.error),
     };
   }
 }

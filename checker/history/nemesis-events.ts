@@ -21,6 +21,8 @@ export interface NemesisEvent {
   readonly phase: Json;
   /** Only kvtest's own histories have the id of a fault. */
   readonly fault: Json;
+  /** Jepsen records an exception of its nemesis here. */
+  readonly error?: string;
 }
 
 /** Operations that end faults, and the faults that they end. */
@@ -63,7 +65,7 @@ export function faultsOf(events: readonly NemesisEvent[]): FaultEvent[] {
     const { f, phase, fault } = event;
     if (phase === "run") continue;
     if ((phase === "begin" || phase === "end") && typeof fault === "string") {
-      add(event, { f, phase, fault, value: event.value });
+      add(event, { f, phase, fault, value: event.value, ...keepError(event) });
       continue;
     }
 
@@ -83,21 +85,32 @@ export function faultsOf(events: readonly NemesisEvent[]): FaultEvent[] {
       active.delete(kind);
     }
     const onlyEnds = verb === "stop" || f === "heal" || (f === "stop" && startsFault);
-    if (ended.length > 0 || onlyEnds || active.has(subject)) continue;
+    if (ended.length > 0 || onlyEnds) continue;
+
+    // A second start changes nothing, unless the first has failed.
+    const activeId = active.get(subject);
+    const earlier =
+      activeId === undefined ? undefined : faults.findLast((one) => one.fault === activeId);
+    if (earlier !== undefined && earlier.error === undefined) continue;
+    if (earlier !== undefined) {
+      add(event, { f: subject, phase: "end", fault: earlier.fault, value });
+    }
 
     // Otherwise the operation begins a fault.
     const begin = { f: subject, phase: "begin", fault: `${subject}-${++count}`, value } as const;
     const isLasting = f === "start" ? startsFault : verb === "start" || LASTING.has(f);
     if (isLasting) {
-      add(event, begin);
+      add(event, { ...begin, ...keepError(done) });
       active.set(subject, begin.fault);
     } else {
-      add(event, { ...begin, isUninterpreted: true });
+      add(event, { ...begin, ...keepError(done), isUninterpreted: true });
       add(done, { ...begin, isUninterpreted: true, phase: "end" });
     }
   }
   return faults;
 }
+
+const keepError = ({ error }: NemesisEvent) => (error === undefined ? {} : { error });
 
 /**
  * Finds the verb and the subject in the name of an operation. A nemesis that is composed of several

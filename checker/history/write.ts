@@ -19,7 +19,9 @@ export function lineOf(event: HistoryEvent): string {
     // An uninterpreted event is written without a phase, so that the reader again takes it for the
     // operation of another tool.
     const meaning = "isUninterpreted" in event ? "" : `"phase":"${event.phase}",${fault}`;
-    return `${head}"nemesis","type":"info","f":${JSON.stringify(event.f)},${meaning}"value":${JSON.stringify(event.value)}}`;
+    const error =
+      event.phase !== "run" && event.error ? `"error":${JSON.stringify(event.error)},` : "";
+    return `${head}"nemesis","type":"info","f":${JSON.stringify(event.f)},${meaning}${error}"value":${JSON.stringify(event.value)}}`;
   }
 
   let line = `${head}${event.process},"type":"${event.type}","f":${quote(event.f)}`;

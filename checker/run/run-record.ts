@@ -307,6 +307,8 @@ const dataCoverage = z.object({
   refusalAdvice: maybe(z.string()),
   /** How the definition can declare what an unexpected reply to a read means. */
   replyAdvice: maybe(z.string()),
+  /** Whether the client is code of the user, so that its errors are exceptions of that code. */
+  hasUserClient: maybe(z.boolean()),
 });
 
 /** What the clients are asked to do in the trials. */

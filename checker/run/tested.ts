@@ -15,6 +15,7 @@ import {
   type OperationColumns,
   TYPES,
 } from "../history/operation-columns.js";
+import { isErrorOf } from "../history/outcome.js";
 import { WRITE } from "../history/transaction-columns.js";
 import { NULL, OK_WORD } from "../history/values.js";
 import { declares, type Model } from "../model/model.js";
@@ -23,7 +24,7 @@ import type { CheckResult } from "../verdict.js";
 import { parseMicroOps } from "../workload/written-once.js";
 import { nameFaults } from "./fault-names.js";
 import { faultIntervals, type Interval, mergeIntervals, overlapsAny } from "./fault-times.js";
-import { fieldsOf, type RunStarted, textOf } from "./run-record.js";
+import { fieldsOf, type RunStarted, readRunRecord, textOf } from "./run-record.js";
 import { listKinds, wasRejected } from "./services.js";
 
 /** What a run of kvtest had planned. */
@@ -41,6 +42,7 @@ export interface TestedOptions {
  * - The run had ok reads and ok writes.
  * - Every kind of operation got an answer, and not almost everything failed.
  * - Every planned fault began and ended, and operations overlapped the faults.
+ * - Not every operation of another tool's nemesis ended with an error.
  * - For each kind of fault, at least one took effect.
  * - A write succeeded before the last crash.
  *
@@ -83,6 +85,12 @@ export const checkTested = (
   if (reasons.length === 0) {
     reasons.push(...explainUnansweredKinds(history), ...explainFewAnswers(history, outcomes));
   }
+  const failedFaults = describeFailedFaults(history);
+  if (failedFaults?.isEvery) reasons.push(failedFaults.text);
+  const notes = [
+    ...(failedFaults?.isEvery === false ? [failedFaults.text] : []),
+    ...describeExceptions(history),
+  ];
   if (options !== undefined) {
     reasons.push(
       ...explainFaultProblems(counts, judged, history),
@@ -99,11 +107,11 @@ export const checkTested = (
         : `${reasons.join("; ")}.`,
     role: "evidence",
     witness: [],
-    details: { ...counts, outcomes, faults, reasons },
+    details: { ...counts, outcomes, faults, reasons, notes },
   };
 };
 
-type Counts = Omit<TestedDetails, "faults" | "reasons" | "outcomes">;
+type Counts = Omit<TestedDetails, "faults" | "reasons" | "notes" | "outcomes">;
 
 /** Which operations of a user's workload are reads, and which are writes. */
 type Declared = RunStarted["operations"];
@@ -231,6 +239,37 @@ const explainMissingEffects = (
   const quoted = error.slice(0, ERROR_LENGTH_MAX);
   return [...missing, `${formatCount(count, "operation")} ended with "${quoted}"`];
 };
+
+/** Quotes the first error of another tool's nemesis. Returns null if it has had none. */
+function describeFailedFaults({ faults }: History): { text: string; isEvery: boolean } | null {
+  const begun = faults.filter(({ phase }) => phase === "begin");
+  const failed = begun.filter(({ error }) => error !== undefined);
+  if (failed[0] === undefined) return null;
+
+  const isEvery = failed.length === begun.length;
+  const which = isEvery ? "every fault" : `${failed.length} of ${begun.length} faults`;
+  const first = `${failed[0].f}: "${failed[0].error!.slice(0, ERROR_LENGTH_MAX)}"`;
+  return { text: `${which} ended with an error, and may have had no effect (${first})`, isEvery };
+}
+
+/**
+ * Quotes an exception of a client that the user has written. A fault explains many of them, so this is
+ * the most frequent one before the first fault, and only without such a one the most frequent of all.
+ */
+function describeExceptions(history: History): readonly string[] {
+  if (readRunRecord(history)?.hasUserClient !== true) return [];
+
+  const { errors, completed } = columnsOf(history);
+  const firstFault = history.faults[0]?.index ?? Infinity;
+  const thrown = [...errors].filter(([, error]) => isErrorOf(["error"], error));
+  const early = thrown.filter(([row]) => completed[row]! < firstFault);
+  const counts = countEach((early.length > 0 ? early : thrown).map(([, error]) => error));
+  const [mostFrequent] = [...counts].sort(([, a], [, b]) => b - a);
+  if (mostFrequent === undefined) return [];
+
+  const message = mostFrequent[0].slice("error: ".length).slice(0, ERROR_LENGTH_MAX);
+  return [`the client threw "${message}"${early.length > 0 ? " without any fault" : ""}`];
+}
 
 /** Numbers of operations by outcome. A rejected one got the answer that its condition was unmet. */
 export type Outcomes = Record<"ok" | "rejected" | "fail" | "info", number>;
@@ -490,6 +529,8 @@ export interface TestedDetails {
   readonly faults: readonly FaultFacts[];
   /** Why the run is inconclusive; empty if it is not. */
   readonly reasons: readonly string[];
+  /** The errors that a reader must see whatever the verdict is, because the test may not be the one that was meant. */
+  readonly notes?: readonly string[];
 }
 
 /** Describes the outcomes of several runs together. Empty if any run has not counted its own. */

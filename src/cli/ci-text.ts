@@ -48,7 +48,10 @@ export function formatTestResult(result: TestResult, style: Style, isVerbose = f
   const isViolation = outcome === "fail" && verdict === "invalid";
   const isLogShown = !isVerbose && attempt.violations.some(quotesLog);
   const isUnmeasured = defects.some(({ baseline, command }) => !baseline && hasReruns(command));
-  const logs = field("logs", ...(isLogShown ? [] : listLogged(attempts)));
+  const remarks = [
+    ...field("logs", ...(isLogShown ? [] : listLogged(attempts))),
+    ...field("note", ...(outline?.notes ?? [])),
+  ];
   const nextStep = field(
     "what now",
     ...(isViolation && isUnmeasured
@@ -58,7 +61,7 @@ export function formatTestResult(result: TestResult, style: Style, isVerbose = f
   const heading = `${mark} ${escapeInvisible(headline)}`;
   if (isViolation && !isVerbose && outline && defects.length > 0) {
     const answers = indent(wrap(formatAnswers(outline.scorecard), style.columns - 2));
-    return [heading, ...formatDefects(defects, [...answers, ...logs, ...nextStep])].join("\n");
+    return [heading, ...formatDefects(defects, [...answers, ...remarks, ...nextStep])].join("\n");
   }
 
   const reached = (verdict !== "invalid" && outline?.reached) || null;
@@ -80,7 +83,7 @@ export function formatTestResult(result: TestResult, style: Style, isVerbose = f
     ...field("tested", tested),
     ...(isVerbose ? indent(more) : []),
     ...field("actions", ...Object.values(outline?.replies ?? {})),
-    ...logs,
+    ...remarks,
     ...field(
       "why",
       ...(isViolation || (isPlainPass && !isVerbose) ? "" : outline?.reason || because).split("\n"),

@@ -49,12 +49,13 @@ export function formatFailedRun(
   more: readonly string[] = [],
 ): string {
   const { verdict, violations, table } = run;
-  const { subject, title, scorecard } = outlineVerdict(run);
+  const { subject, title, scorecard, notes = [] } = outlineVerdict(run);
   const columns = limitColumns(style) - 2;
   const isLogShown = violations.some(({ violation }) => quotesLog(violation));
   const shared = [
     ...indent([...formatBriefTable(table), ...wrap(formatAnswers(scorecard), columns)]),
     ...formatField("logs", [isLogShown ? "" : (describeLogged(verdict) ?? "")], style),
+    ...formatField("note", notes, style),
     ...more,
   ];
   const headline = `${paint(style, "invalid", "INVALID")}  ${escapeInvisible(`${subject}: ${title}`)}`;
@@ -76,7 +77,7 @@ export function formatSummary(run: Diagnosed, style: Style, isVerbose = false): 
   const { verdict, violations, table, config } = run;
   const { status, verdicts } = verdict;
   const { subject, title, reason, nextStep, scorecard, expected, ...outline } = outlineVerdict(run);
-  const { untested, outcomes, reached, replies = {} } = outline;
+  const { untested, outcomes, reached, replies = {}, notes = [] } = outline;
   const field = (name: string, ...texts: readonly string[]) => formatField(name, texts, style);
   const columns = limitColumns(style);
   const isValid = status === "valid";
@@ -121,6 +122,7 @@ export function formatSummary(run: Diagnosed, style: Style, isVerbose = false): 
     ...field("expected", isExpectationPlain ? "" : expected.join(", ")),
     ...field("allowed", exits ?? ""),
     ...logged,
+    ...field("note", ...notes),
     ...field("settings", isBrief ? "" : (config?.database.description.join("; ") ?? "")),
     // Beside a counterexample, the faults and the service would only distract.
     ...field("faults", isInvalid ? "" : faults),

@@ -23,7 +23,7 @@ import type { Invocation } from "../workload/generator.js";
 import type { JobRequest } from "../workload/jobs.js";
 import type { LockRequest } from "../workload/lock.js";
 import type { OperationKinds, TxnMapping } from "../workload/workload.js";
-import { ClientMistake, checkResult, requireWaiting } from "./client-mistakes.js";
+import { ClientMistake, checkResult, findMistake, requireWaiting } from "./client-mistakes.js";
 import {
   type CustomOperation,
   type DatabaseClient,
@@ -58,6 +58,8 @@ export interface AdapterClientOptions {
   readonly isFresh?: boolean;
   /** Whether the client consists only of kvtest's own code. Default: no. */
   readonly isOwn?: boolean;
+  /** Whether the user has written the client, so that a slip in its code ends the run. Default: no. */
+  readonly isOfUser?: boolean;
   /** Whether to close the client after each operation, so that others can use it. Default: no. */
   readonly isShared?: boolean;
   /** Whether to make sure that writes wait for their replies. Default: no. */
@@ -223,7 +225,9 @@ export class AdapterClient implements Client {
         return { type: "ok", value: unread[0]!, node: home, siblings: unread };
       }
       // A probe is not part of the history, so it only fails.
-      if (error instanceof ClientMistake && operation !== undefined) throw error;
+      const mistake = this.#options.isOfUser === true ? findMistake(op.f, error) : null;
+      const thrown = mistake ?? error;
+      if (thrown instanceof ClientMistake && operation !== undefined) throw thrown;
       const name = toErrorName(error);
 
       // A delete found nothing. A node that knows the latest write had nothing to do, so the delete

@@ -5,6 +5,7 @@
 
 import { AsyncLocalStorage } from "node:async_hooks";
 import { promiseHooks } from "node:v8";
+import { hideSecrets } from "../core/secrets.js";
 import { UsageError } from "../core/usage-error.js";
 
 /** Ends the run without a verdict. */
@@ -12,6 +13,29 @@ export class ClientMistake extends UsageError {
   constructor(problem: string, what = "the client has a mistake") {
     super(`${what}, so the database was not judged:`, [problem]);
   }
+}
+
+/**
+ * Recognises an exception that no reply of a database justifies: a name that is not defined, or a
+ * value that is used as what it is not. `fetch` and libraries also throw a TypeError if a connection
+ * fails, so only one from the user's own lines counts. Returns null for any other error.
+ */
+export function findMistake(f: string, thrown: unknown): ClientMistake | null {
+  // What a callback has thrown arrives as the cause of another error.
+  for (const error of thrown instanceof Error ? [thrown, thrown.cause] : []) {
+    if (!(error instanceof Error)) continue;
+
+    const place = /^\s+(at .*:\d+:\d+\)?)$/m.exec(error.stack ?? "")?.[1];
+    const isOwnLine = place !== undefined && !/node_modules|\bnode:/.test(place);
+    const isSlip =
+      error.name === "ReferenceError" ||
+      (error.name === "TypeError" && error.cause === undefined && isOwnLine);
+    if (!isSlip) continue;
+
+    const where = place === undefined ? "" : `, ${place}`;
+    return new ClientMistake(hideSecrets(`${f} threw "${error.name}: ${error.message}"${where}`));
+  }
+  return null;
 }
 
 /**

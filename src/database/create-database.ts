@@ -407,6 +407,7 @@ export async function connectClients(
     untested: [...unread, ...(unusual.untested ?? []), ...untested],
     refusalAdvice,
     replyAdvice: adviseOnReplies(definition),
+    hasUserClient: hasUserClient(definition, test) || undefined,
   };
 
   const started = { cluster, firstStartMs, exits, data, clients, harm, replyForms: forms.list() };
@@ -424,6 +425,9 @@ export async function connectClients(
     clients: addSubscribers(clients, { open, keyPrefix, timeoutMs: test.timeoutMs, time }),
   };
 }
+
+const hasUserClient = ({ client }: DatabaseDefinition, test: StartContext["test"]): boolean =>
+  typeof client === "function" && !test.database.isBuiltIn;
 
 function adviseOnReplies(definition: DatabaseDefinition): string | undefined {
   const protocol = findTemplates(definition)?.name;
@@ -589,6 +593,7 @@ function describeClients(
         encoding,
         isFresh: test.expectedChecks.includes("linearizable"),
         isOwn,
+        isOfUser: hasUserClient(definition, test),
         isShared: typeof definition.client === "object" && !hasSession,
         checksWaiting: !isOwn && !test.database.isBuiltIn && definition.smokeTest !== false,
         onExchange,

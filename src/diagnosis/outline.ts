@@ -47,6 +47,8 @@ export interface Outline {
   readonly untested: readonly Untested[];
   /** How many operations succeeded, failed and have an unknown outcome; empty if not counted. */
   readonly outcomes: string;
+  /** What a reader must know whatever the verdict is, such as an exception of the client. */
+  readonly notes?: readonly string[];
   /** The situations that the database went through, or null if there were no faults. */
   readonly reached: Reached | null;
   /** For a pass: the last reply of each action, by its name. Absent if it had none. */
@@ -85,6 +87,7 @@ export function outlineVerdict({ verdict, violations, config }: Diagnosed): Outl
     scorecard: scoreVerdict(verdict),
     untested: status === "valid" ? listUntested(verdict) : [],
     outcomes: describeLoad([verdict]),
+    notes: findDetails(verdicts, "tested")?.notes,
     reached: findReached([verdict]),
     replies: status === "valid" ? findLastReplies(verdict) : undefined,
   };

@@ -380,9 +380,17 @@ const describeStaleReads = (fresh: StalenessDetails | null): StaleReads | null =
 
 /** The opening words of the page. The title is the one that the terminal prints. */
 function summarize({ config, verdict }: ReportInput, diagnosis: Diagnosis): Summary {
-  const { title, reason, nextStep, outcomes } = outlineVerdict({ ...diagnosis, config, verdict });
+  const {
+    title,
+    reason,
+    nextStep,
+    outcomes,
+    notes = [],
+  } = outlineVerdict({ ...diagnosis, config, verdict });
   if (nextStep !== null) {
-    const what = [reason || "No check has decided", outcomes].filter((text) => text !== "");
+    const what = [reason || "No check has decided", outcomes, ...notes].filter(
+      (text) => text !== "",
+    );
     return { title, what: joinTexts(what), why: [ADVICE[nextStep]] };
   }
 
@@ -396,7 +404,7 @@ function summarize({ config, verdict }: ReportInput, diagnosis: Diagnosis): Summ
   const held =
     main?.checker === "linearizable" ? [] : [main?.because ?? "No property was required"];
   const load = verdicts.flatMap(({ checker, because }) => (checker === "tested" ? because : []));
-  return { title, what: joinTexts([...held, ...load]), why: [] };
+  return { title, what: joinTexts([...held, ...load, ...notes]), why: [] };
 }
 
 const joinTexts = (texts: readonly string[]): Sentence =>

@@ -1,6 +1,7 @@
 /** What a search keeps of each run, and how it tells several runs as one. */
 
 import { sumBy, uniqBy } from "es-toolkit";
+import { countEach } from "../../checker/base/lists.js";
 import { formatCount, formatNumber } from "../../checker/base/text.js";
 import { findDetails } from "../../checker/checks.js";
 import { sumReached } from "../../checker/run/situations.js";
@@ -135,6 +136,7 @@ export function joinClusters(
       ...outline,
       title: outline.reason === "" ? title : outline.title,
       expected,
+      notes: joinNotes(listSummaries(all)),
       reached: sumReached(listSummaries(counted).map((run) => run.outline.reached)),
       scorecard: joinWorkloads(scored),
       untested: [...untested, ...runs.flatMap((run) => run.outline.untested)],
@@ -145,6 +147,15 @@ export function joinClusters(
     },
   };
 }
+
+/** The clusters of a search mostly say the same, with other keys or addresses. */
+const NOTES_MAX = 3;
+
+const joinNotes = (runs: readonly RunSummary[]): readonly string[] =>
+  [...countEach(runs.flatMap(({ outline }) => outline.notes ?? []))]
+    .sort(([, a], [, b]) => b - a)
+    .slice(0, NOTES_MAX)
+    .map(([note]) => note);
 
 interface FoundDefect {
   readonly defect: Defect;

@@ -55,6 +55,7 @@ test("a run with reads, writes and an effective fault has tested enough", () => 
         },
       ],
       reasons: [],
+      notes: [],
     },
   });
   expect(verdict.because).toMatchInlineSnapshot(
