@@ -155,6 +155,10 @@ export interface DatabaseSupport {
    * `fixedLeader`.
    */
   readonly hasFailover?: boolean;
+  /** The only router, if all clients depend on one, and it has several replicas to choose from. */
+  readonly onlyRouter?: string;
+  /** How many copies of a key a write can do without, if that is not a minority of all nodes. */
+  readonly spareCopies?: number;
   /** Whether registers may get unusual keys and values. Default: no. */
   readonly hasEdgeCases?: boolean;
   /** The node that all requests of clients go to at first. Absent: clients use any node. */
@@ -208,13 +212,19 @@ export const WRITES_UNTIL_SNAPSHOT = 1250;
 
 /**
  * What a database says about its failover. Undefined if it says nothing, so it must be measured.
+ *
+ * A single router hides which replica leads. Named trials aim at the leader, so only the faults of a
+ * search or a script can wait for a takeover behind it.
  */
-export function findStatedFailover({
-  support,
-  tolerance,
-}: Pick<ConfiguredDatabase, "support" | "tolerance">): Failover | undefined {
-  const { fixedLeader, hasFailover = fixedLeader === undefined } = support;
-  if (!hasFailover && tolerance.failoverMs !== null) return { state: "never", isImplied: true };
+export function findStatedFailover(
+  { support, tolerance }: Pick<ConfiguredDatabase, "support" | "tolerance">,
+  { search, script }: Pick<TestSpec["nemesis"], "search" | "script"> = {},
+): Failover | undefined {
+  const { fixedLeader, hasFailover = fixedLeader === undefined, onlyRouter } = support;
+  const isRouted = onlyRouter !== undefined && (search === true || script !== undefined);
+  if (!hasFailover && !isRouted && tolerance.failoverMs !== null) {
+    return { state: "never", isImplied: true };
+  }
   if (tolerance.failoverMs === null) return { state: "never" };
   return tolerance.failoverMs === undefined
     ? undefined

@@ -35,7 +35,7 @@ const sentRequests = z
   )
   .readonly();
 
-const PURPOSES = ["named", "failover", "walk", "takeovers", "survival"] as const;
+const PURPOSES = ["named", "failover", "walk", "takeovers", "losses", "survival"] as const;
 
 /**
  * What a trial is for.
@@ -44,13 +44,14 @@ const PURPOSES = ["named", "failover", "walk", "takeovers", "survival"] as const
  * - failover: it measures the failover under load. The rest of the plan depends on its result.
  * - walk: it tries many outages in a row, with a few requests for each.
  * - takeovers: it is a walk that measures the failover, and needs the others to take over from each node.
+ * - losses: it is a walk that needs a takeover after each other way of losing nodes, and measures none.
  * - survival: it is a walk that asks how many nodes may be down. Blocked keys are an answer to that.
  */
 export type Purpose = (typeof PURPOSES)[number];
 
 /** Whether the trial is a walk of any purpose: it has no steady load, and its faults need not all begin. */
 export const isWalk = ({ purpose }: { readonly purpose: Purpose }): boolean =>
-  purpose === "walk" || purpose === "takeovers" || purpose === "survival";
+  purpose !== "named" && purpose !== "failover";
 
 /** Whether the trial gives each takeover its whole time, and records how long it took. */
 export const measuresFailover = ({ purpose }: { readonly purpose: Purpose }): boolean =>

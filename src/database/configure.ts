@@ -3,6 +3,7 @@
  * promises.
  */
 
+import { majorityOf } from "../../checker/base/quorum.js";
 import { invalidValue } from "../../checker/base/text.js";
 import type { FaultKind } from "../../nemesis/fault.js";
 import {
@@ -258,7 +259,7 @@ export function describeDefinitionSupport(
   { nodes, network = "namespaces" }: Pick<ConfiguredDatabase, "nodes" | "network">,
 ): DatabaseSupport {
   const { attach, leader, membership, previous, clientNodes = nodes } = definition;
-  const { writeNodes = clientNodes } = definition;
+  const { writeNodes = clientNodes, copies } = definition;
   const hasLeader = leader !== undefined || isLeaderFoundByWrites(definition);
   const more: FaultKind[] = [];
   if (membership !== undefined && nodes.length > 1) more.push("remove", "add");
@@ -275,6 +276,9 @@ export function describeDefinitionSupport(
   if (!isAddressed("read")) addressedNodes = "unknown";
   else if (clientNodes === "leader") addressedNodes = "leader";
   else if (nodes.every((node) => clientNodes.includes(node))) addressedNodes = "all";
+
+  const routers = listNodes(definition, "router");
+  const hasChoice = typeof leader !== "string" && nodes.length - routers.length > 1;
 
   const faults = attach
     ? describeAttachedSupport(actions, hasLeader)
@@ -302,6 +306,8 @@ export function describeDefinitionSupport(
     offered: attach ? [] : [...names, ...more.filter((kind) => kind === "remove")],
     findsLeaderByWrites: leader === undefined,
     hasFailover: typeof leader !== "string" && (writeNodes === "leader" || writeNodes.length > 1),
+    onlyRouter: routers.length === 1 && hasChoice ? routers[0] : undefined,
+    spareCopies: typeof copies === "number" ? copies - majorityOf(copies) : undefined,
     clientNodes: addressedNodes,
   };
 }

@@ -91,7 +91,7 @@ export const FAILOVER_LIMIT_MS = 60_000;
 /** Gives the nodes their roles, and derives the times from the failover of the cluster. */
 export function createCast({ test, database }: PlanInput, measured: Measured): Cast {
   const { tolerance, support } = database;
-  const failover = measured.failover ?? findStatedFailover(database);
+  const failover = measured.failover ?? findStatedFailover(database, test.nemesis);
   const guessedMs = failover ? 0 : FAILOVER_MS;
   const leasesMs = HOLD_LEASES * (test.nemesis.leaseMs ?? 0);
   const usualMs = Math.max(
@@ -137,6 +137,10 @@ export const assumeLeader = ({ database }: PlanInput, measured: Measured): Measu
 /** Whether keys are expected to depend on this node, and others to take them over. */
 export const isReplaceable = ({ failover }: Cast, node: string): boolean =>
   mayFailOver(failover) && (node === "leader" || ifKnown(failover)?.nodes?.includes(node) === true);
+
+/** The nodes without which the others may go on. Nothing can take the place of the only router. */
+export const listReplaceable = ({ test, database }: PlanInput): readonly string[] =>
+  test.nodes.filter((node) => node !== database.support.onlyRouter);
 
 export const listOthers = ({ nodes }: Cast, node: string): readonly string[] =>
   nodes.filter((peer) => peer !== node);

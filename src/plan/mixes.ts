@@ -6,7 +6,7 @@
  * defect gets away, widen a list.
  */
 
-import { findKey } from "es-toolkit";
+import { chunk, findKey, union } from "es-toolkit";
 import { majorityOf } from "../../checker/base/quorum.js";
 import { mayFailOver } from "../../checker/run/run-record.js";
 import type { SituationId } from "../../checker/run/situations.js";
@@ -21,7 +21,14 @@ import {
   type Trial,
 } from "../core/trial.js";
 import { LATENCIES, MOMENTS, type WalkStep } from "../core/walk.js";
-import { type Cast, createCast, groupUpgrades, hasPowerFailures, type PlanInput } from "./cast.js";
+import {
+  type Cast,
+  createCast,
+  groupUpgrades,
+  hasPowerFailures,
+  listReplaceable,
+  type PlanInput,
+} from "./cast.js";
 import { buildWalk, ENDS, MANY_WRITES, RESTARTS, WAYS } from "./walk.js";
 
 /** How many nodes something hits. */
@@ -557,8 +564,20 @@ function addUpgrades(
  * Returns null if the definition says that there is no failover, or no fault takes a node away.
  */
 export function buildTakeovers(input: PlanInput, cast: Cast, isRepeated = false): Trial | null {
-  const { nodes } = input.test;
+  const way = chooseMeasuringWay(input, cast);
+  if (way === undefined) return null;
+
+  const losses = listReplaceable(input).map((node) => ({ way, away: [node] }));
+  return { ...buildLossWalk(input, cast, losses, isRepeated), purpose: "takeovers" };
+}
+
+/** The plain ways of losing a node, each with the kind of its fault. */
+const LOSSES = { killed: "kill", paused: "pause", "cut off": "partition" };
+
+/** Returns undefined if no takeover can be expected, or brought about. */
+function chooseMeasuringWay(input: PlanInput, cast: Cast): WalkStep["way"] | undefined {
   const { faults, hasFailover } = findAllowed(input);
+  if (input.test.nodes.length < 2 || !hasFailover) return undefined;
 
   // A node that is only cut off still answers a client that follows redirects by itself, and its
   // answers then pass for those of the other nodes. So an unknown failover is measured with pauses.
@@ -570,17 +589,59 @@ export function buildTakeovers(input: PlanInput, cast: Cast, isRepeated = false)
     killed: faults.includes("kill"),
     "cut off": faults.includes("partition"),
   };
-  const way = findKey(ways, Boolean);
-  if (way === undefined || nodes.length < 2 || !hasFailover) return null;
+  return findKey(ways, Boolean);
+}
 
-  const absentWrites = way.endsWith("cut off") ? 8 : 0;
-  const { dropsPackets } = input.database.support.faults;
-  const steps = nodes.map((node) =>
-    takeAway([node], nodes, { way, dropsPackets, absentWrites, until: "takeover" }),
+/**
+ * The walk that needs a takeover after each loss that `buildTakeovers` does not have. The peers of a
+ * node notice them differently: a killed one refuses connections, a paused one accepts them and stays
+ * silent, and one that is cut off goes on working. It ends with the loss of the largest minorities.
+ *
+ * Each node has its turn, so the leader is among them. Returns null if there is no further loss.
+ */
+export function buildLosses(input: PlanInput, cast: Cast, isRepeated = false): Trial | null {
+  // Whether this walk exists must not depend on what has been measured.
+  const measuring = chooseMeasuringWay(input, createCast(input, { leader: null }));
+  if (measuring === undefined) return null;
+
+  const { faults, hasFiles } = findAllowed(input);
+  const nodes = listReplaceable(input);
+  const ways = (["killed", "paused", "cut off"] as const).filter((way) =>
+    faults.includes(LOSSES[way]),
   );
+  const ofOne = ways
+    .filter((way) => way !== measuring)
+    .flatMap((way) => nodes.map((node) => ({ way, away: [node] })));
+
+  // No store in memory could keep its data if several nodes were killed.
+  const { spareCopies = Infinity } = input.database.support;
+  const size = Math.min(nodes.length - majorityOf(nodes.length), spareCopies);
+  const way = ways.findLast((one) => hasFiles || one !== "killed");
+  const ofMinorities =
+    size > 1 && way !== undefined
+      ? chunk(nodes, size).map((some) => ({ way, away: union(some, nodes).slice(0, size) }))
+      : [];
+
+  const losses = [...ofOne, ...ofMinorities];
+  if (losses.length === 0) return null;
+  return { ...buildLossWalk(input, cast, losses, isRepeated), purpose: "losses" };
+}
+
+/** Keeps each group of nodes away until the others serve every key. */
+function buildLossWalk(
+  input: PlanInput,
+  cast: Cast,
+  losses: readonly Pick<WalkStep, "way" | "away">[],
+  isRepeated: boolean,
+): Trial {
+  const { dropsPackets } = input.database.support.faults;
+  const steps = losses.map(({ way, away }) => {
+    const absentWrites = way.endsWith("cut off") ? 8 : 0;
+    return takeAway(away, input.test.nodes, { way, dropsPackets, absentWrites, until: "takeover" });
+  });
   const rest = isRepeated ? [{ ...steps[0]!, way: "up", until: "timers" } as const] : [];
   const walk = buildWalk(input, { holdMs: cast.holdMs, steps: [...rest, ...steps] }, cast);
-  return { ...walk, purpose: "takeovers", aims: ["all-served"] };
+  return { ...walk, aims: ["all-served"] };
 }
 
 /**
@@ -594,8 +655,7 @@ export function buildFailures(
 ): Trial | null {
   const { faults, hasFiles } = findAllowed(input);
   // No store in memory could keep its data if these groups were killed.
-  const kinds = { killed: "kill", paused: "pause", "cut off": "partition" };
-  const way = findKey(kinds, (kind) => faults.includes(kind) && (hasFiles || kind !== "kill"));
+  const way = findKey(LOSSES, (kind) => faults.includes(kind) && (hasFiles || kind !== "kill"));
   if (way === undefined || groups.length === 0) return null;
 
   const rest = { way, absentWrites: 0, until: "reads and writes" } as const;

@@ -1,7 +1,7 @@
 /**
  * The shares of a search: the kinds of trials among which it divides the time of its clusters. Pure.
  *
- * Nearly all are the mixes of walks. One more measures the takeovers, and one has the faults and
+ * Nearly all are the mixes of walks. Two more need takeovers, and one has the faults and
  * workloads that no step can have.
  */
 
@@ -26,7 +26,14 @@ import {
   findDrawnNeeds,
   hasSettings,
 } from "./drawn-faults.js";
-import { buildTakeovers, drawWalk, listMixes, MIXES, type WalkRequest } from "./mixes.js";
+import {
+  buildLosses,
+  buildTakeovers,
+  drawWalk,
+  listMixes,
+  MIXES,
+  type WalkRequest,
+} from "./mixes.js";
 import { upgradeEachNode } from "./named-trials.js";
 import { createNumbering } from "./written-plan.js";
 
@@ -49,7 +56,8 @@ export interface Share {
 
 const TAKEOVERS = "takeovers";
 export const LOAD = "load";
-const SHARE_NAMES = [TAKEOVERS, ...Object.keys(MIXES), LOAD];
+const LOSSES = "losses";
+const SHARE_NAMES = [TAKEOVERS, ...Object.keys(MIXES), LOSSES, LOAD];
 const EXCLUSION = "not ";
 
 /** Whether these values of `trials` ask for a search, and not for named trials. */
@@ -64,16 +72,19 @@ export function listShares(input: PlanInput): readonly Share[] {
       draw: (cast, request) => drawWalk(input, cast, { ...request, mix: mix.name }),
     }),
   );
-  const takeovers: Share = {
-    name: TAKEOVERS,
-    share: 0,
-    situation: "all-served",
-    effects: [],
-    draw: (cast, { isRepeated }) => buildTakeovers(input, cast, isRepeated)!,
+  const shareWalk = (name: string, build: typeof buildTakeovers): readonly Share[] => {
+    if (build(input, createCast(input, { leader: null })) === null) return [];
+    const draw: Share["draw"] = (cast, { isRepeated }) => build(input, cast, isRepeated)!;
+    return [{ name, share: 0, situation: "all-served", effects: [], draw }];
   };
-  const hasTakeovers = buildTakeovers(input, createCast(input, { leader: null })) !== null;
   const ofSteps = mixes.flatMap(({ effects }) => effects);
-  const all = [...(hasTakeovers ? [takeovers] : []), ...mixes, ...shareLoad(input, ofSteps)];
+  const all = [
+    ...shareWalk(TAKEOVERS, buildTakeovers),
+    ...mixes,
+    // It comes late, when the failover has been measured.
+    ...shareWalk(LOSSES, buildLosses),
+    ...shareLoad(input, ofSteps),
+  ];
 
   const { trials: names = [] } = input.test.nemesis;
   const wanted = names.filter((name) => !name.startsWith(EXCLUSION));

@@ -218,6 +218,7 @@ function describeStoreSupport(
     faults: addClientKinds(faults),
     fixedLeader: typeof leadership === "object" ? leadership.always : undefined,
     hasFailover: typeof leadership !== "object" && !isManual && writeQuorum < copies,
+    spareCopies: copies - writeQuorum,
     hub: mode.hub?.(protocol),
     clientNodes: "all",
     delayMs: protocol.replicationDelayMs?.[1],

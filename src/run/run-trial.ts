@@ -711,7 +711,10 @@ class ActionInterpreter {
     const { history, tracker, baseline, signal } = run;
     const { timeline } = tracker;
     const timeoutMs = (): number => this.#chooseTimeout(limitMs);
-    if (run.test.rate === 0) return;
+    // Nothing can take over from the only router. That is an answer only to how many nodes may be down.
+    const { onlyRouter } = run.database.support;
+    const lacksRouter = onlyRouter !== undefined && timeline.isAway(onlyRouter);
+    if (run.test.rate === 0 || (lacksRouter && this.#trial.purpose !== "survival")) return;
 
     if (!baseline.canProbeKeys && this.#load.requests === "none") {
       const to = run.test.nodes.filter((node) => !timeline.isAway(node));

@@ -40,7 +40,7 @@ import {
   type Trial,
   type TrialReport,
 } from "../core/trial.js";
-import { wait } from "../plan/cast.js";
+import { listReplaceable, wait } from "../plan/cast.js";
 import { createNumbering } from "../plan/written-plan.js";
 import { measureBaseline } from "./baseline.js";
 import { servesEveryKey } from "./probe-keys.js";
@@ -67,7 +67,7 @@ export async function runTrials(input: RunInput, measure = measureBaseline): Pro
 
   try {
     await connectClients(connected);
-    const failover = input.failover ?? findStatedFailover(input.database);
+    const failover = input.failover ?? findStatedFailover(input.database, input.test.nemesis);
     const measuring = { ...connected, signal: AbortSignal.any([signal, exits.crashed.signal]) };
     const takeBaseline = async () => ({
       ...(await measure(measuring)),
@@ -205,7 +205,7 @@ async function runPickedTrials(run: Run, pickTrial: PickTrial): Promise<void> {
         run.endTrials.aborted ||
         hasUpgrades(trial) ||
         run.changes.hasRiskedData ||
-        failover?.state === "blocked" ||
+        run.baseline.failover?.state === "blocked" ||
         run.hasViolation?.() === true,
     };
   };
@@ -380,7 +380,7 @@ async function noteFailover(
   // Other clusters can rely only on a whole measurement, and not on the guess of a leader.
   const isConfirmed = trial.hasRoles
     ? owners.length > 0 || (outages.length > 0 && !baseline.canProbeKeys)
-    : new Set(outages.flatMap(({ nodes }) => nodes)).size === run.test.nodes.length;
+    : new Set(outages.flatMap(({ nodes }) => nodes)).size === listReplaceable(run).length;
   const isReliable = isConfirmed && !run.signal.aborted && !run.tracker.hasFailed;
   if (!measuresFailover(trial) || !(stuck || isReliable)) return undefined;
 

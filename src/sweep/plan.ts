@@ -75,7 +75,10 @@ const LEFT_OUT = {
   disk: "slow disks",
 };
 /** Blocked keys are a result here, so the walks of `SHARES` take the place of the takeovers. */
-const MIXES = ["all", ...["takeovers", ...Object.keys(LEFT_OUT)].map((name) => `not ${name}`)];
+const MIXES = [
+  "all",
+  ...["takeovers", "losses", ...Object.keys(LEFT_OUT)].map((name) => `not ${name}`),
+];
 
 /** The shares that only a sweep has. Their names follow the index of their setting. */
 export const SHARES = {

@@ -129,7 +129,9 @@ test.each([
 test("a file is refused if its purpose is unknown, or does not suit its steps", () => {
   expect([{}, { purpose: "stroll" }, { purpose: "named" }].map(listProblems)).toEqual([
     [],
-    ['trials[0].purpose: "stroll" is not one of named, failover, walk, takeovers, survival'],
+    [
+      'trials[0].purpose: "stroll" is not one of named, failover, walk, takeovers, losses, survival',
+    ],
     ['trials[0]: expected "walk" only in a trial whose purpose is a walk, and which has no roles'],
   ]);
 });
