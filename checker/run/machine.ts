@@ -27,7 +27,7 @@ export function blameMachine(
   },
 ): string | null {
   if (unwritable !== null && unwritable.index < index) return unwritable.why;
-  if (2 * starvedShare > 1) {
+  if (isStarved(starvedShare)) {
     return `the machine was so busy that a node waited for a processor for ${(100 * starvedShare).toFixed(0)} % of that time`;
   }
 
@@ -35,6 +35,9 @@ export function blameMachine(
   if (2 * lateMs <= waitedMs) return null;
   return `the machine was too busy to run kvtest for ${(lateMs / 1000).toFixed(0)} s of that time`;
 }
+
+/** Whether a node that waited for a processor for this share of the time had no fair chance. */
+export const isStarved = (share: number): boolean => 2 * share > 1;
 
 /** For how many milliseconds of this time kvtest's timers were overdue. */
 export const measureLag = (late: RunRecord["late"], { fromMs, toMs }: TimeRange): number =>

@@ -64,21 +64,29 @@ export async function readProcessId(pid: number): Promise<ProcessId | null> {
   return member === undefined ? null : { pid, startTicks: member.startTicks };
 }
 
+/** How long a thread has run, and how long it has been ready to run without getting a processor. */
+export interface ProcessorTimes {
+  readonly runMs: number;
+  readonly waitMs: number;
+}
+
 /**
- * For each thread of the process, by its id: how long it has been ready to run without getting a
- * processor, in ms (see sched-stats in the documentation of Linux). It is empty if that is unknown.
+ * The times of each thread of the process, by its id (see sched-stats in the documentation of Linux).
+ * The map is empty if they are unknown.
  */
-export function readProcessorWaits(pid: number): ReadonlyMap<string, number> {
-  const waits = new Map<string, number>();
+export function readProcessorTimes(pid: number): ReadonlyMap<string, ProcessorTimes> {
+  const times = new Map<string, ProcessorTimes>();
   try {
     for (const thread of readdirSync(`/proc/${pid}/task`)) {
-      const [, waitNs] = readFileSync(`/proc/${pid}/task/${thread}/schedstat`, "utf8").split(" ");
-      waits.set(thread, Number(waitNs) / 1e6);
+      const [runNs, waitNs] = readFileSync(`/proc/${pid}/task/${thread}/schedstat`, "utf8").split(
+        " ",
+      );
+      times.set(thread, { runMs: Number(runNs) / 1e6, waitMs: Number(waitNs) / 1e6 });
     }
   } catch {
     // The process or one of its threads has ended, or the kernel keeps no such figures.
   }
-  return waits;
+  return times;
 }
 
 /** Parses /proc/PID/stat: "pid (command) state ppid pgrp ...". */

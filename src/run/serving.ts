@@ -13,6 +13,7 @@ import { formatDuration } from "../../checker/base/text.js";
 import { isErrorOf } from "../../checker/history/outcome.js";
 import type { Pattern } from "../../checker/pattern.js";
 import { checkRecovery } from "../../checker/run/completion.js";
+import { isStarved } from "../../checker/run/machine.js";
 import {
   type FailedService,
   type RunEventValues,
@@ -31,7 +32,14 @@ import { shorten } from "../core/exchange-text.js";
 import { countMissing } from "../core/log.js";
 import type { ProbeKind } from "./prober.js";
 import type { Run } from "./run-context.js";
-import { ELECTIONS, findFailoverMs, findRecoveryLimit, type Wait, type Waited, waitFor } from "./wait-for.js";
+import {
+  ELECTIONS,
+  findFailoverMs,
+  findRecoveryLimit,
+  type Wait,
+  type Waited,
+  waitFor,
+} from "./wait-for.js";
 import { checkDisk, watchStarvation } from "./watches.js";
 
 /** Only a client can show this service. A probe that writes shows the service "write". */
@@ -107,15 +115,27 @@ export async function awaitServed(
   };
 
   tracker.beginWait(history.events);
-  const { isDone, waitedMs } = await waitFor(run, { ...wait, poll, timeoutMs });
+  // An earlier failure of the run explains any loss.
+  const isOpen = (): boolean => !tracker.hasFailed && !signal.aborted;
+  let { isDone, waitedMs } = await waitFor(run, { ...wait, poll, timeoutMs });
+
+  // The first wait has outlasted the search, whose other clusters now end. So this one gets the machine.
+  const isInSearch = run.searchEndsMs !== undefined;
+  if (!isDone && isOpen() && isInSearch && isRecovery() && isStarved(measureStarvation())) {
+    observer.note(
+      `kvtest: the machine was busy during that wait, so the same cluster gets ${formatDuration(wait.timeoutMs())} more.`,
+    );
+    measureStarvation = await watchStarvation(run);
+    const again = await waitFor(run, { ...wait, poll });
+    isDone = again.isDone;
+    waitedMs += again.waitedMs;
+  }
   if (isParked && isDone && !tracker.hasFailed) {
     const wholeMs = Math.round(time.nowMs() - startMs);
     history.record("unparked", { waitedMs: wholeMs });
     observer.note(`kvtest: the wait has ended after ${formatDuration(wholeMs)}.`);
   }
 
-  // An earlier failure of the run explains any loss.
-  const isOpen = (): boolean => !tracker.hasFailed && !signal.aborted;
   const lost = !isDone && isOpen() && isRecovery() ? await listLost() : [];
   if (lost.length > 0 && !(await isMisrouted(run, lost)) && isOpen()) {
     recordLost(run, { lost, waitedMs, starvedShare: measureStarvation() });

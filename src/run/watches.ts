@@ -3,9 +3,11 @@
  * the machine.
  */
 
+import { availableParallelism } from "node:os";
+import { sumBy } from "es-toolkit";
 import { TICK_MS } from "../../checker/run/machine.js";
 import type { NodeExit } from "../../checker/run/run-record.js";
-import { readProcessorWaits } from "../../nemesis/host/processes.js";
+import { type ProcessorTimes, readProcessorTimes } from "../../nemesis/host/processes.js";
 import { sleepUntil } from "../../nemesis/timeout.js";
 import { READ_ONLY, READ_ONLY_ADVICE } from "../cluster/node-files.js";
 import { describeFullDisk, isDiskFull } from "../directory/full-disk.js";
@@ -69,21 +71,40 @@ export function checkDisk(
 
 /**
  * Begins to measure whether the nodes get a processor. kvtest mostly sleeps, so its own timers can be on
- * time while a node with a backlog is starved. The returned function gives the largest share of the time
- * so far in which a thread of a node has waited for one.
+ * time while a node with a backlog is starved. The returned function gives `computeStarvation` for the
+ * time so far.
  */
 export async function watchStarvation({ system, test, time }: Run): Promise<() => number> {
   const local = test.network === "hosts" ? [] : system.targets;
   const listed = await Promise.all(local.map(async (one) => one.processes?.().catch(() => [])));
   const read = () =>
-    new Map(listed.flatMap((all = []) => all.flatMap(({ pid }) => [...readProcessorWaits(pid)])));
+    new Map(listed.flatMap((all = []) => all.flatMap(({ pid }) => [...readProcessorTimes(pid)])));
 
   const startMs = time.nowMs();
   const before = read();
   return () => {
-    const waitsMs = [...read()].map(([thread, ms]) => ms - (before.get(thread) ?? 0));
-    return Math.max(0, ...waitsMs) / Math.max(1, time.nowMs() - startMs);
+    const threads = [...read()].map(([thread, { runMs, waitMs }]) => ({
+      runMs: runMs - (before.get(thread)?.runMs ?? 0),
+      waitMs: waitMs - (before.get(thread)?.waitMs ?? 0),
+    }));
+    return computeStarvation(threads, time.nowMs() - startMs, availableParallelism());
   };
+}
+
+/**
+ * The largest share of the time in which other programs have kept a thread of a node from running.
+ * Load that the nodes cause themselves is no excuse, so a wait counts only by the part of the machine
+ * that they have not used.
+ */
+export function computeStarvation(
+  threads: readonly ProcessorTimes[],
+  elapsedMs: number,
+  cores: number,
+): number {
+  const wholeMs = Math.max(1, elapsedMs);
+  const waitShare = Math.max(0, ...threads.map(({ waitMs }) => waitMs)) / wholeMs;
+  const ownShare = sumBy(threads, ({ runMs }) => runMs) / (cores * wholeMs);
+  return waitShare * Math.max(0, 1 - ownShare);
 }
 
 /** The mean event-loop lag is that of about so many timers. */

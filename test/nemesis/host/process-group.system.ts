@@ -7,7 +7,7 @@ import { createProcessGroupTarget, readGroupState } from "../../../nemesis/host/
 import {
   listGroupProcesses,
   parsePsTable,
-  readProcessorWaits,
+  readProcessorTimes,
 } from "../../../nemesis/host/processes.js";
 import { killProcesses } from "../../../nemesis/host/signal.js";
 import { openUndoJournal, readUndoJournal } from "../../../nemesis/host/undo-journal.js";
@@ -196,8 +196,9 @@ test("processes that share one core wait for it, and one that sleeps does not", 
   const core = /Cpus_allowed_list:\s*(\d+)/.exec(readFileSync("/proc/self/status", "utf8"))![1]!;
   const spin = () => spawnGroup("taskset", ["-c", core, "sh", "-c", "while :; do :; done"]);
   const [busy, , sleeping] = [spin(), spin(), spawnGroup()];
-  const waitMs = ({ pid }: { readonly pid: number }) => readProcessorWaits(pid).get(`${pid}`)!;
+  const waitMs = ({ pid }: { readonly pid: number }) =>
+    readProcessorTimes(pid).get(`${pid}`)!.waitMs;
 
   await expect.poll(() => waitMs(busy) - waitMs(sleeping)).toBeGreaterThan(200);
-  expect(readProcessorWaits(2 ** 30).size).toBe(0);
+  expect(readProcessorTimes(2 ** 30).size).toBe(0);
 });
