@@ -7,7 +7,7 @@ import { shareGuardian } from "./cluster/local-host.js";
 import { NodeStartError } from "./cluster/node.js";
 import { isForeignCode } from "./core/foreign-code.js";
 import type { PickTrial } from "./core/trial.js";
-import { isUsageError, UsageError } from "./core/usage-error.js";
+import { isEvidence, isUsageError, UsageError } from "./core/usage-error.js";
 import { runResolvedTest } from "./harness/run-test.js";
 import {
   type CallerFunctions,
@@ -96,8 +96,9 @@ async function exitWith(outcome: JobOutcome): Promise<never> {
 
 function describeFailure(error: unknown): JobOutcome {
   const message = errorMessage(error);
-  if (error instanceof NodeStartError) return { kind: "start", message };
-  if (error instanceof UsageError) return { kind: "usage", message, problems: error.problems };
+  const shown = { message, isEvidence: isEvidence(error) };
+  if (error instanceof NodeStartError) return { kind: "start", ...shown };
+  if (error instanceof UsageError) return { kind: "usage", ...shown, problems: error.problems };
   if (isUsageError(error)) return { kind: "usage", message };
   return { kind: "defect", message, stack: error instanceof Error ? error.stack : undefined };
 }

@@ -6,6 +6,7 @@
 import { statSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { errorMessage } from "../../checker/base/text.js";
+import { reportsDefect } from "../../checker/run/error-reports.js";
 import type { NodeExit } from "../../checker/run/run-record.js";
 import type { ProcessState, ProcessTarget } from "../../nemesis/host/process-group.js";
 import type { Address } from "../core/endpoint.js";
@@ -60,6 +61,7 @@ const ERROR_LINE = /error|fatal|panic|denied|cannot|not found|no such file|usage
 const RESTART_DELAY_MS = 500;
 /** A node with `restart` gets this many attempts to become ready for the first time. */
 const FIRST_STARTS_MAX = 12;
+const CRASH_SIGNALS: readonly string[] = ["SIGABRT", "SIGBUS", "SIGFPE", "SIGILL", "SIGSEGV"];
 
 export const describeStatus = ({ code, signal }: ExitStatus): string => {
   if (signal !== null) return `signal ${signal}`;
@@ -83,9 +85,12 @@ export class SlowStart extends NodeStartError {}
 /** A node ended before it was ready, and may do better the next time. */
 class EarlyExit extends NodeStartError {
   readonly status: ExitStatus;
+  /** Whether it has crashed, and has not just given up, as a node does whose peers are late. */
+  readonly isEvidence: boolean;
 
-  constructor(message: string, status: ExitStatus) {
+  constructor(message: string, status: ExitStatus, log: readonly string[]) {
     super(message);
+    this.isEvidence = CRASH_SIGNALS.includes(status.signal ?? "") || log.some(reportsDefect);
     this.status = status;
   }
 }
@@ -411,7 +416,7 @@ export class ClusterNode {
         status?.code === 0 ? null : findMissingDependency(readLogEnd(logFile, this.#logFrom));
       if (missing !== null) throw failure(`lacks ${missing}`);
       const why = this.definition.role === "task" ? "failed" : "ended before it was ready";
-      throw new EarlyExit(failure(why).message, status!);
+      throw new EarlyExit(failure(why).message, status!, readLogEnd(logFile, this.#logFrom));
     });
 
     try {

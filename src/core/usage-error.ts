@@ -29,6 +29,13 @@ export function requireValue<T>(result: ParseResult<T>, what: string): T {
  */
 export class HostError extends Error {}
 
+/**
+ * Whether an error that has ended a cluster shows more than a failure to start: a crash, answers that
+ * contradict each other, or a slip in the client. No pass on another cluster takes that back.
+ */
+export const isEvidence = (error: unknown): boolean =>
+  error instanceof Error && "isEvidence" in error && error.isEvidence === true;
+
 /** Whether the user or the environment is at fault, and not kvtest. */
 export const isUsageError = (error: unknown): error is Error =>
   error instanceof UsageError ||

@@ -10,6 +10,8 @@ import { UsageError } from "../core/usage-error.js";
 
 /** Ends the run without a verdict. */
 export class ClientMistake extends UsageError {
+  readonly isEvidence = true;
+
   constructor(problem: string, what = "the client has a mistake") {
     super(`${what}, so the database was not judged:`, [problem]);
   }

@@ -1,6 +1,7 @@
 /** Tells the records of a search as one run. They may be those of one process, or of many parts. */
 
 import { partition } from "es-toolkit";
+import { formatCount } from "../../checker/base/text.js";
 import type { Remark } from "../../checker/run/run-record.js";
 import type { Validity } from "../../checker/verdict.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
@@ -77,10 +78,13 @@ export function concludeSearch(
     throw new Error(because || (clusters.at(-1)?.because ?? verdict.missing?.because));
   }
 
-  const joined = joinClusters(clusters, deciding, {
+  const told = joinClusters(clusters, deciding, {
     clusters: listClusterRecords(ofReruns),
     baselines,
   });
+  const replaced = clusters.filter((one) => !deciding.includes(one) && one !== verdict.suspect);
+  const notes = [...describeUndecided(replaced), ...(told.outline.notes ?? [])];
+  const joined = { ...told, outline: { ...told.outline, notes } };
   const missing = verdict.status === "valid" ? scope.untestedPromise : verdict.missing;
   if (missing !== undefined) {
     const { nextStep, because: reason } = missing;
@@ -95,6 +99,20 @@ export function concludeSearch(
     ...remarks.map((one) => ({ ...one, what: [one.what] })),
   ];
   return { ...joined, status: verdict.status, because, outline: { ...joined.outline, untested } };
+}
+
+/** Says how many of these clusters have no verdict, and why. Drawn tests are listed as not tested. */
+function describeUndecided(clusters: readonly ClusterRecord[]): readonly string[] {
+  const undecided = clusters.filter(
+    ({ status, whole, wasInterrupted }) => status === "unknown" && !whole && !wasInterrupted,
+  );
+  const [failed, inconclusive] = partition(undecided, ({ summary }) => summary === undefined);
+  const describe = (alike: readonly ClusterRecord[], what: string): readonly string[] =>
+    alike.slice(0, 1).map(({ because }) => {
+      const first = alike.length === 1 ? "" : ", the first";
+      return `${formatCount(alike.length, "cluster")} ${what}${first}: ${because.replaceAll(/\s+/g, " ")}`;
+    });
+  return [...describe(failed, "failed to run"), ...describe(inconclusive, "had no verdict")];
 }
 
 const listClustersInOrder = (records: readonly SearchRecord[]): readonly ClusterRecord[] =>

@@ -119,12 +119,14 @@ export interface SearchVerdict {
   readonly deciding: readonly ClusterRecord[];
   /** What is missing, if no cluster says so itself. */
   readonly missing?: { readonly because: string; readonly nextStep: NextStep };
+  /** The cluster that `missing` tells of, if it has failed without a history. */
+  readonly suspect?: ClusterRecord;
   readonly untested: readonly Remark[];
 }
 
 /**
  * Judges a search whose clusters have all ended. It is invalid if one of them is. It is valid if some
- * are, and together they have all that a pass needs.
+ * are, together they have all that a pass needs, and no other is a suspect.
  */
 export function judgeSearch(
   shares: readonly SearchShare[],
@@ -149,6 +151,18 @@ export function judgeSearch(
 
   if (select("invalid").length > 0) return conclude("invalid", select("invalid"));
   const open = lacks.filter((lack) => excuse(lack) === null);
+
+  // A drawn test has settings of its own, so the other clusters do not show that it could have worked.
+  const suspect = clusters.find(({ isSuspect, whole }) => isSuspect && whole === undefined);
+  if (suspect?.summary !== undefined) return conclude("unknown", [suspect]);
+  if (suspect !== undefined && select("valid").length > 0) {
+    const because = `Other clusters have worked, but one has ended with this error: ${suspect.because}`;
+    return {
+      ...conclude("unknown", []),
+      suspect,
+      missing: { because, nextStep: "one-cluster-did-not-work" },
+    };
+  }
   if (open.length === 0 && select("valid").length > 0) return conclude("valid", select("valid"));
 
   // A cluster that has no verdict, or did not start, explains why the others fell short.

@@ -100,7 +100,7 @@ function renderTest(result: TestResult, id: string, pageDir: string): Html {
   const label = flaky ? `flaky: passed at attempt ${attempts.length}` : LABELS[outcome];
   const content = html`${isTold ? defects.map((defect, place) => renderDefect(defect, place, pageDir)) : html`<p>${reason}</p>`}
 ${outline ? renderScores(outline.scorecard) : null}
-${listLogged(attempts).map((text) => html`<p>${text}</p>`)}
+${[...listLogged(attempts), ...(outline?.notes ?? [])].map((text) => html`<p>${text}</p>`)}
 ${isTold ? null : linkReport(dir, pageDir)}
 <details><summary>What was tested, and how to repeat it</summary>
 ${facts.map((text) => (text ? html`<p>${text}</p>` : null))}

@@ -60,6 +60,7 @@ export type JobOutcome =
       readonly message: string;
       readonly problems?: readonly string[];
       readonly stack?: string;
+      readonly isEvidence?: boolean;
     };
 
 interface RunningJob extends Controls {
@@ -155,10 +156,10 @@ export class TestWorker {
 function readOutcome(outcome: JobOutcome): FinishedRun {
   if (outcome.kind === "done") return outcome.result;
 
-  const { kind, message, problems = [], stack } = outcome;
+  const { kind, message, problems = [], stack, isEvidence } = outcome;
   if (kind === "defect") throw Object.assign(new Error(message), { stack });
-  if (kind === "start") throw new NodeStartError(message);
-  throw Object.assign(new UsageError(message, []), { problems });
+  if (kind === "start") throw Object.assign(new NodeStartError(message), { isEvidence });
+  throw Object.assign(new UsageError(message, []), { problems, isEvidence });
 }
 
 export const HAS_FUNCTIONS = "the test has functions, which another process cannot receive";

@@ -48,6 +48,11 @@ export interface ClusterRecord {
   readonly because: string;
   /** Whether it failed because of a mistake of the user, such as a wrong definition. */
   readonly isMistake?: boolean;
+  /**
+   * Whether it has no verdict, but has shown what no pass on another cluster takes back: a crash or
+   * contradicting answers before its first trial, a slip in the client, or an outage that never ended.
+   */
+  readonly isSuspect?: boolean;
   /** Whether the command was interrupted before this cluster had a verdict. */
   readonly wasInterrupted?: boolean;
   /** Whether it only waited for the database when it ended. */

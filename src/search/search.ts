@@ -8,7 +8,7 @@ import { rmSync } from "node:fs";
 import { completeObserver, type RunObserver } from "../core/observer.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import type { PickedTrial, PickTrial, TrialReport } from "../core/trial.js";
-import { UsageError } from "../core/usage-error.js";
+import { isEvidence, UsageError } from "../core/usage-error.js";
 import { nameSignature } from "../diagnosis/signature.js";
 import { listLogForms } from "../directory/log-contrast.js";
 import type { RunControls } from "../harness/run-controls.js";
@@ -332,12 +332,15 @@ class Search {
         ...record,
         because: describeRunError(error),
         isMistake: error instanceof UsageError,
+        isSuspect: isEvidence(error),
       });
       return;
     }
 
     const summary = this.#summarize(cluster, outcome);
-    this.#record({ ...record, because: outcome.verdict.because, summary });
+    const { because, verdicts } = outcome.verdict;
+    const hasHung = verdicts.some(({ checker }) => checker === "recovered");
+    this.#record({ ...record, because, summary, isSuspect: status === "unknown" && hasHung });
     if (status === "invalid") this.#stopAfterViolation(null);
   }
 

@@ -162,3 +162,22 @@ test("a scope keeps what each share needs when it is written as JSON", () => {
     { ...share, count: Number.MAX_SAFE_INTEGER },
   ]);
 });
+
+test("a pass says how many clusters failed to start, and why", () => {
+  const failed = [1, 2].map((cluster) =>
+    recordCluster(cluster, "unknown", { because: "n2 was late" }),
+  );
+  const { status, outline } = concludeSearch(SCOPE, [...failed, ...PASSED], new Map());
+
+  expect(status).toBe("valid");
+  expect(outline.notes).toEqual(["2 clusters failed to run, the first: n2 was late"]);
+});
+
+test("a cluster that crashed at its start is the reason why the others are no pass", () => {
+  const crashed = recordCluster(1, "unknown", { because: "n2 crashed", isSuspect: true });
+
+  expect(conclude([crashed, ...PASSED])).toMatchObject({
+    status: "unknown",
+    because: "Other clusters have worked, but one has ended with this error: n2 crashed",
+  });
+});

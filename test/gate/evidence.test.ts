@@ -1,11 +1,13 @@
 /** What the records of a search prove, and what is tried next, in cases that are written by hand. */
 
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { SLOW_DISK } from "../../src/core/trial.js";
 import { judgeSearch, type SearchShare } from "../../src/gate/evidence.js";
 import { chooseJob, type ShareState } from "../../src/gate/next-job.js";
 import { countRoom } from "../../src/search/policy.js";
 import type { RunSummary, SearchRecord, TrialRecord } from "../../src/search/records.js";
+import { rounds } from "../support/rounds.js";
 import { recordCluster, recordTrial } from "./search-records.js";
 
 const USUAL: SearchShare = { name: "usual", subject: "a", share: 1, effects: [] };
@@ -238,4 +240,30 @@ test("the time goes to the share that is furthest behind its part, with the tria
     "busy",
     "usual",
   ]);
+});
+
+test("no records of clusters that have passed turn the evidence of a defect into a pass", () => {
+  const summary = {} as RunSummary;
+  const evidence = fc.constantFrom<readonly SearchRecord[]>(
+    [recordTrial(0), recordCluster(0, "invalid")],
+    [recordCluster(0, "unknown", { isSuspect: true })],
+    [recordCluster(0, "unknown", { isSuspect: true, isMistake: true })],
+    [recordTrial(0, { isWhole: false }), recordCluster(0, "unknown", { isSuspect: true, summary })],
+  );
+  const trials = fc.array(
+    fc.record({ share: fc.constantFrom("usual", "busy"), isRepeated: fc.boolean() }),
+  );
+  let wouldPass = 0;
+
+  const property = fc.property(evidence, trials, fc.nat(), (shown, drawn, place) => {
+    const passed = drawn.map((trial, i) => [
+      recordTrial(i + 1, trial),
+      recordCluster(i + 1, "valid"),
+    ]);
+    const records = passed.toSpliced(place % (passed.length + 1), 0, [...shown]).flat();
+    if (judgeSearch([USUAL, BUSY], passed.flat()).status === "valid") wouldPass++;
+    expect(judgeSearch([USUAL, BUSY], records).status).not.toBe("valid");
+  });
+  fc.assert(property, { numRuns: 50 + rounds(1000) });
+  expect(wouldPass).toBeGreaterThan(0);
 });

@@ -74,7 +74,11 @@ export async function checkDefinition(
   const options = { definition, cwd, keyPrefix, signal, observer, findLogged, ...edgeCaseOptions };
   try {
     const { survey, mistake } = await inspectCluster(cluster, { ...options, endsAtHang: true });
-    if (mistake !== null) throw new DefinitionError(definition.name, mistake, locate);
+    if (mistake !== null) {
+      // If the definition works on other clusters, the store is to blame for what this one has shown.
+      const error = new DefinitionError(definition.name, mistake, locate);
+      throw Object.assign(error, { isEvidence: survey.hasMisbehaved });
+    }
     // Without the prefix of its keys, a warning is the same for all clusters, and is printed once.
     for (const { warning } of listWarnings(survey)) {
       observer.warning(keyPrefix === "" ? warning : warning.replaceAll(keyPrefix, "…"));

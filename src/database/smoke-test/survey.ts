@@ -198,6 +198,14 @@ export class Survey {
     return this.crash !== undefined || this.hang !== null;
   }
 
+  /** Whether a node has exited, or has answered a read without a write that was acknowledged. */
+  get hasMisbehaved(): boolean {
+    const reads = [...this.reads, this.results.overwrite?.read ?? []].flat();
+    const hasMissed = reads.some((read) => hasSucceeded(read) && !shows(read));
+    const hasExited = this.exits.some(({ allowed }) => allowed === null);
+    return hasExited || (this.accepted.length > 0 && hasMissed);
+  }
+
   endAtHang(unanswered: SentRequest): void {
     this.hang = unanswered;
     this.#failed.abort();
