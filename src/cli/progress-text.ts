@@ -9,12 +9,16 @@ import type { SearchProgress } from "../search/policy.js";
 /** So much is left of a line of progress after its time and its counts. */
 const MISSING_COLUMNS = 34;
 
-/** Such as `31 trials done, 9 clusters, 40 s left`. After the time, it says what is still missing. */
+/** Such as `31 trials done, 9 clusters, 40 s left`. If a pass needs more time, it says how much, and for what. */
 export function describeSearch(progress: SearchProgress): string {
-  const { trials, defects, clusters, parked, leftMs, missing } = progress;
+  const { trials, defects, clusters, parked, leftMs, missing, overtime } = progress;
   const found = defects === 0 ? "" : `, ${formatCount(defects, "defect")}`;
   const counts = `${formatCount(trials, "trial")} done${found}, ${formatCount(clusters, "cluster")}`;
   if (leftMs === Infinity) return counts;
+  if (overtime !== undefined) {
+    const time = `${overtime.isLimit ? "up to" : "about"} ${formatRoughly(overtime.ms)} left`;
+    return `${counts}, ${time} for ${abbreviateList(overtime.shares, MISSING_COLUMNS - time.length)}`;
+  }
   if (leftMs > 0) return `${counts}, ${formatRoughly(leftMs)} left`;
   if (missing.length > 0) return `${counts}; missing: ${abbreviateList(missing, MISSING_COLUMNS)}`;
   return `${counts}, ${parked > 0 ? `waiting for ${parked} to recover` : "reading back"}`;

@@ -98,6 +98,16 @@ export interface SearchProgress {
   readonly leftMs: number;
   /** What a pass still lacks. */
   readonly missing: readonly string[];
+  /** For how long the search goes on for that, if this is longer than `leftMs`. */
+  readonly overtime?: Overtime;
+}
+
+export interface Overtime {
+  readonly ms: number;
+  /** Whether this is the time in which all waits would be in vain, and not what they usually take. */
+  readonly isLimit: boolean;
+  /** The names of the shares that need this time. */
+  readonly shares: readonly string[];
 }
 
 /** The part of the progress that is the same for all policies. The search is to end after `forMs`. */

@@ -10,6 +10,11 @@ const SEARCH = { trials: 31, clusters: 9, parked: 0, leftMs: 0, missing: [], def
 test.each<[Partial<SearchProgress>, string]>([
   [{ leftMs: 40_000, missing: ["bulk"], parked: 1 }, ", 40 s left"],
   [{ missing: ["bulk"], parked: 1 }, "; missing: bulk"],
+  [
+    { leftMs: 2000, overtime: { ms: 80_000, isLimit: false, shares: ["long"] } },
+    ", about 80 s left for long",
+  ],
+  [{ overtime: { ms: 180_000, isLimit: true, shares: ["bulk"] } }, ", up to 3 min left for bulk"],
   [{ parked: 2 }, ", waiting for 2 to recover"],
   [{}, ", reading back"],
 ])("a search says what keeps it from ending: %j", (progress, end) => {

@@ -191,3 +191,15 @@ test("the progress names what a pass lacks, and what it could do without only wh
     missing: ["usual"],
   });
 });
+
+test("a gate that will outlast its time says so from the moment at which it knows the failover", () => {
+  const findOvertime = (ms: number) => {
+    const failover = { state: "known", ms } as const;
+    const records = [recordTrial(0, { share: "takeovers", failover })];
+    return describeProgress(GATE, describeSearch({ records, others: [describeCluster(null)] }))
+      .overtime;
+  };
+
+  expect(findOvertime(500)).toBeUndefined();
+  expect(findOvertime(15_000)?.ms).toBeGreaterThan(FOR_MS);
+});
