@@ -94,6 +94,8 @@ interface Cluster {
   /** When that job began. Null while the cluster starts. */
   jobBeganMs: number | null;
   neighbours: number;
+  /** Its successful operations, when their number last grew, and how long after that it was last seen. */
+  served: { readonly count: number; readonly atMs: number; readonly silentMs: number };
   /** Set if it was stopped for being one too many. Another cluster then gets its job. */
   isDropped: boolean;
   /** Set while its trial only waits for the database. */
@@ -172,9 +174,13 @@ class Search {
     }
 
     // On an overloaded machine a trial takes minutes, so the pool cannot wait for one to end. The
-    // youngest cluster has the least to lose, unless a trial of it counts already.
+    // youngest cluster has the least to lose, unless a trial of it counts already. One that has stopped
+    // serving may itself be the cause of the load, so the others make room for it.
     const surplus = [...this.#clusters].findLast(
-      ({ number, slot }) => !this.records.some((one) => one.cluster === number) && slot.isSurplus(),
+      ({ number, slot, served }) =>
+        !this.records.some((one) => one.cluster === number) &&
+        served.silentMs < TICK_MS / 2 &&
+        slot.isSurplus(),
     );
     if (surplus !== undefined) {
       surplus.isDropped = true;
@@ -197,6 +203,7 @@ class Search {
       job,
       jobBeganMs: job.drawTrial === undefined ? performance.now() : null,
       neighbours: 0,
+      served: { count: 0, atMs: 0, silentMs: 0 },
       isDropped: false,
       isParked: false,
       hasNoPlace: false,
@@ -240,6 +247,13 @@ class Search {
       note: (text) => {
         if (cluster.isParked && (this.#speaker ??= cluster) !== cluster) return;
         given.note(text);
+      },
+      progress(counts) {
+        const { count, atMs } = cluster.served;
+        const nowMs = performance.now();
+        if (counts.ok > count) cluster.served = { count: counts.ok, atMs: nowMs, silentMs: 0 };
+        else if (count > 0) cluster.served = { count, atMs, silentMs: nowMs - atMs };
+        given.progress(counts);
       },
       eventLoopLag: slot.reportLag,
       violation: (text) => this.#announce(cluster, text),

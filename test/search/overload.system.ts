@@ -5,9 +5,12 @@ import { runSearch } from "../../src/search/search.js";
 import { freshDir, until } from "../cli/kvtest.js";
 import { plan } from "../sweep/play-sweep.js";
 
-test.runIf(countCores() > 1)(
-  "an overloaded search stops its youngest cluster without waiting for its trial, and records nothing of it",
-  async () => {
+test.runIf(countCores() > 1).each([
+  ["its youngest cluster", false],
+  ["the next one if the youngest has stopped serving", true],
+])(
+  "an overloaded search stops %s, without waiting for its trial, and records nothing of it",
+  async (_, isSilent) => {
     const [setting] = (await plan({ mode: "raft" })).settings;
     const interruption = new AbortController();
     const stopped: number[] = [];
@@ -26,11 +29,17 @@ test.runIf(countCores() > 1)(
       observer: {},
       onRecord() {},
       // Each cluster is a second late, and its first trial lasts until it is stopped.
-      async runCluster(_, { signal, observer, pickTrial }) {
+      async runCluster(_test, { signal, observer, pickTrial }) {
         const number = started++;
         await pickTrial!(null);
         observer!.eventLoopLag!(1000);
+        let ok = 1;
+        const reports = setInterval(() => {
+          if (!isSilent || number < started - 1) ok++;
+          observer!.progress!({ ok, fail: 0, info: 0 });
+        }, 100);
         await new Promise((resolve) => signal!.addEventListener("abort", resolve));
+        clearInterval(reports);
         stopped.push(number);
         await pickTrial!({ effects: ["kill"], isWhole: false, isLast: true });
         throw new Error("stopped");
@@ -43,7 +52,7 @@ test.runIf(countCores() > 1)(
     ).finally(() => interruption.abort());
 
     const { records } = await search;
-    expect(first).toBe(started - 1);
+    expect(first).toBe(started - (isSilent ? 2 : 1));
     expect(records.filter(({ cluster }) => cluster === first)).toEqual([]);
   },
 );
