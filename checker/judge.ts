@@ -573,17 +573,6 @@ function listTrialEnds(history: History, checker: CheckerName): readonly number[
     .map(({ to }) => to);
 }
 
-/**
- * The first violation that the beginning of a run proves, whatever follows; null if a quick check
- * finds none. `isSettled` says that the history ends with a read-back of replicas at rest.
- * Otherwise the checkers that rely on final reads are left out.
- */
-export const findEarlyViolation = (
-  history: History,
-  options: JudgeOptions,
-  isSettled: boolean,
-): CheckResult | null => judgeBeginning(history, options, isSettled).proven[0] ?? null;
-
 export interface EarlyVerdict {
   /** What the checkers would say if the run ended here. */
   readonly verdict: RunVerdict;
@@ -591,7 +580,11 @@ export interface EarlyVerdict {
   readonly proven: readonly CheckResult[];
 }
 
-/** Like `findEarlyViolation`, with all violations. */
+/**
+ * Finds the violations that the beginning of a run proves, whatever follows, as far as a quick check
+ * can. `isSettled` says that the history ends with a read-back of replicas at rest. Otherwise the
+ * checkers that rely on final reads are left out.
+ */
 export function judgeBeginning(
   history: History,
   options: JudgeOptions,

@@ -27,7 +27,7 @@ export interface EarlyCheckOptions {
 /**
  * Returns a function that checks the history so far, if it is `growth` times as long as at the
  * previous check. Each check reads the history from its start, so `growth` bounds the total cost of
- * the checks. `isSettled` is passed on to `findEarlyViolation`. The function returns whether any
+ * the checks. `isSettled` is passed on to `judgeBeginning`. The function returns whether any
  * check so far has found a violation.
  */
 export function createEarlyCheck({

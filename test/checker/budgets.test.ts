@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import type { Json } from "../../checker/history/event.js";
-import { findEarlyViolation, judgeHistory } from "../../checker/judge.js";
+import { judgeBeginning, judgeHistory } from "../../checker/judge.js";
 import { longTest } from "../support/long-tests.js";
 import { call, toHistory } from "./run/complete-run.js";
 
@@ -40,5 +40,5 @@ test("a check of transactions during the run has a budget of its own", () => {
   const workload = { name: "rw-register", consistency: ["serializable"], stepsMax: 0 } as const;
   const options = { expectedChecks: ["isolation"], workload } as const;
   expect(judgeHistory(history, options).status).toBe("unknown");
-  expect(findEarlyViolation(history, options, true)?.status).toBe("invalid");
+  expect(judgeBeginning(history, options, true).proven[0]?.status).toBe("invalid");
 });

@@ -2,9 +2,9 @@
 
 import { expect, test } from "vitest";
 import {
-  findEarlyViolation,
   findProofBefore,
   type JudgeOptions,
+  judgeBeginning,
   judgeHistory,
 } from "../../../checker/judge.js";
 import {
@@ -105,7 +105,7 @@ test("a wipe excuses later violations although another fault did nothing", () =>
 
 test("a check during the run finds only what no later event can excuse", () => {
   const find = (lines: readonly Line[], options: JudgeOptions, isSettled = false) =>
-    findEarlyViolation(toHistory(lines), options, isSettled)?.checker ?? null;
+    judgeBeginning(toHistory(lines), options, isSettled).proven[0]?.checker ?? null;
   const findInRegister = (lines: readonly Line[]) =>
     find([...start(), ...COMPLETE.early, ...lines], {
       ...UNPROMISED,
@@ -174,7 +174,7 @@ test("a quick check of transactions keeps their workload", () => {
   );
   const workload = { name: "list-append", consistency: ["serializable"] } as const;
   expect(
-    findEarlyViolation(history, { expectedChecks: ["isolation"], workload }, true)?.status,
+    judgeBeginning(history, { expectedChecks: ["isolation"], workload }, true).proven[0]?.status,
   ).toBe("invalid");
 });
 
