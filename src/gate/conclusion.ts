@@ -78,13 +78,13 @@ export function concludeSearch(
     throw new Error(because || (clusters.at(-1)?.because ?? verdict.missing?.because));
   }
 
-  const told = joinClusters(clusters, deciding, {
+  const asOneRun = joinClusters(clusters, deciding, {
     clusters: listClusterRecords(ofReruns),
     baselines,
   });
   const replaced = clusters.filter((one) => !deciding.includes(one) && one !== verdict.suspect);
-  const notes = [...describeUndecided(replaced), ...(told.outline.notes ?? [])];
-  const joined = { ...told, outline: { ...told.outline, notes } };
+  const notes = [...describeUndecided(replaced), ...(asOneRun.outline.notes ?? [])];
+  const joined = { ...asOneRun, outline: { ...asOneRun.outline, notes } };
   const missing = verdict.status === "valid" ? scope.untestedPromise : verdict.missing;
   if (missing !== undefined) {
     const { nextStep, because: reason } = missing;

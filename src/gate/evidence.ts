@@ -119,7 +119,7 @@ export interface SearchVerdict {
   readonly deciding: readonly ClusterRecord[];
   /** What is missing, if no cluster says so itself. */
   readonly missing?: { readonly because: string; readonly nextStep: NextStep };
-  /** The cluster that `missing` tells of, if it has failed without a history. */
+  /** The cluster that `missing` describes, if it has failed without a history. */
   readonly suspect?: ClusterRecord;
   readonly untested: readonly Remark[];
 }

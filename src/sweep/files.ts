@@ -3,7 +3,7 @@
 export const SWEEP_FILES = {
   summary: "sweep.json",
   page: "sweep.html",
-  /** The first chart of the page: with a title. */
+  /** The first chart of the page, with a title. */
   chart: "chart.svg",
 } as const;
 

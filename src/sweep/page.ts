@@ -1,6 +1,6 @@
 /**
- * Renders a sweep: the recommendation, a grid if two options vary, the table of the terminal with the details of each setting
- * folded into its row, and each figure against the setting.
+ * Renders a sweep: the recommendation, a grid if two options vary, the table of the terminal with the
+ * details of each setting folded into its row, and each figure against the setting.
  */
 
 import { relative } from "node:path";

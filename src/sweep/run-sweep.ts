@@ -191,8 +191,9 @@ function summarizeWithFigures(run: FinishedRun): RunSummary {
       expectedChecks.includes(one.checker),
   );
   const worst = lacking.find(({ status }) => status === "invalid") ?? lacking[0];
-  const details = findDetails(verdicts, "statistics");
   const [finding] = worst?.findings ?? [];
+
+  const details = findDetails(verdicts, "statistics");
   return {
     ...summarizeRun(run),
     problem: worst && {

@@ -37,8 +37,7 @@ const EXCHANGE_MS = 2000;
 
 /**
  * Lists what the definition lacks for siblings, with a correction where that is known. `survey` is of a
- * smoke test that has passed. The cluster
- * may need time to recover afterwards.
+ * smoke test that has passed. The cluster may need time to recover afterwards.
  */
 export async function learnSiblings(survey: Survey): Promise<readonly Mistake[]> {
   const { templates, definition } = survey;
