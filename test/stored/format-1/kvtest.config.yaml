@@ -1,0 +1,6 @@
+database:
+  name: store
+  start: { command: node, args: [store.mjs, "{host}", "{port}", "{data}"] }
+  http: { read: { path: "/kv/{key}" }, write: { path: "/kv/{key}" } }
+  edgeCases: []
+run: { nodes: 1, rate: 20 }
