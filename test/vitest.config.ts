@@ -7,7 +7,7 @@ import { readdirSync, readFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { fileURLToPath } from "node:url";
 import { defaultExclude, defineConfig, type TestUserConfig } from "vitest/config";
-import { DefaultReporter, type TestModule } from "vitest/node";
+import { DefaultReporter, type TestModule, type TestSpecification } from "vitest/node";
 import { hasAllTests } from "./support/rounds.js";
 
 const BROKEN_STORES = "test/run/broken-stores.system.ts";
@@ -103,17 +103,34 @@ const COMPUTING_OPTIONS = {
 
 const TEMPORARY_FOLDER = fileURLToPath(new URL("support/temporary-folder.mjs", import.meta.url));
 
-/** Prints the failures and the sum, and in a terminal the progress. */
-class FailureReporter extends DefaultReporter {
+/** Prints the failures, the progress and the sum. */
+class ProgressReporter extends DefaultReporter {
+  #files = 0;
+  #finished = 0;
+
+  override onTestRunStart(files: readonly TestSpecification[]): void {
+    super.onTestRunStart(files);
+    this.#files = files.length;
+    this.#finished = 0;
+  }
+
   override printTestModule(file: TestModule): void {
     if (!file.ok()) super.printTestModule(file);
+
+    // In a terminal, Vitest shows the progress itself. A log gets a line for each twentieth.
+    const twentieths = () => Math.floor((20 * this.#finished) / this.#files);
+    const before = twentieths();
+    this.#finished++;
+    if (!this.isTTY && twentieths() > before) {
+      this.log(`${this.#finished} of ${this.#files} files after ${Math.round(process.uptime())} s`);
+    }
   }
 }
 
 /** `npm test`: everything that needs only Node.js, and passes on a machine of any speed. */
 const UNIT: TestUserConfig = {
   maxWorkers: availableParallelism(),
-  reporters: [new FailureReporter()],
+  reporters: [new ProgressReporter()],
   silent: "passed-only",
   globalSetup: TEMPORARY_FOLDER,
   projects: [

@@ -130,7 +130,7 @@ test("the job summary has the totals, and says what was not tested", async () =>
   const dir = project("run: { simulate: true, nodes: 3, nemesis: none, time-limit: 1s, rate: 50 }");
   vi.stubEnv("GITHUB_STEP_SUMMARY", "summary.md");
   onTestFinished(() => void vi.unstubAllEnvs());
-  await kvtestHere(["ci", "--quiet", "--seed", "1"], dir);
+  await kvtestHere(["ci", "--quiet", "--seed", "1", "--for", "0"], dir);
 
   expect(readFileSync(join(dir, "summary.md"), "utf8")).toMatch(
     /^## kvtest: 1 passed \(seed 1\)\n\n {4}pass [^]*\n +not tested faults \(none was injected/,
