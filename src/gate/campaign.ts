@@ -23,10 +23,10 @@ import { formatLikeCommand } from "../harness/run-test.js";
 import type { Given } from "../option.js";
 import { REFERENCE } from "../reference/reference.js";
 import { readSearchFlags } from "../search/flags.js";
-import { findSeedOfPart, readPart, WHOLE } from "../search/parts.js";
+import { findSeedOfPart, readPart, WHOLE } from "../record/parts.js";
 import { drawTest } from "./draw-test.js";
 import type { SelectedSuite } from "./select-tests.js";
-import type { DrawnTests } from "./shares.js";
+import type { DrawnTests } from "../search/shares.js";
 
 export const CAMPAIGN_TIME = "10m";
 

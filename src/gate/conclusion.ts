@@ -7,14 +7,14 @@ import type { Validity } from "../../checker/verdict.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import { UNCOUNTED_MESSAGES } from "../core/trial.js";
 import { isOfReruns } from "../rerun/policy.js";
-import { type ClusterRecord, listClusterRecords, type SearchRecord } from "../search/records.js";
+import { type ClusterRecord, listClusterRecords, type SearchRecord } from "../record/records.js";
 import {
   type JoinedClusters,
   joinClusters,
   joinReasons,
   type RerunResults,
-} from "../search/summary.js";
-import { judgeSearch, type SearchShare, type SearchVerdict } from "./evidence.js";
+} from "../record/summary.js";
+import { judgeSearch, type SearchShare, type SearchVerdict } from "../search/evidence.js";
 import { describeStrength } from "./strength.js";
 
 /** What a search is to show, as plain data. The file of results has it, so a merge needs no suite. */

@@ -12,8 +12,8 @@ import { openRerunFile, type RerunFile, type RerunFileOptions } from "../rerun/l
 import { describeDefect, type RerunPlan } from "../rerun/policy.js";
 import { createTarget } from "../rerun/target.js";
 import type { ClusterState } from "../search/policy.js";
-import { listClusterRecords, type RunSummary, type SearchRecord } from "../search/records.js";
-import type { SavedBaseline } from "../search/summary.js";
+import { listClusterRecords, type RunSummary, type SearchRecord } from "../record/records.js";
+import type { SavedBaseline } from "../record/summary.js";
 
 interface Options extends Pick<RerunFileOptions, "out" | "searchId" | "forMs" | "warning"> {
   /** The test of the gate, which has the code of the store. */

@@ -4,21 +4,21 @@ import { maxBy, range } from "es-toolkit";
 import { quoteArgument } from "../core/quote-argument.js";
 import { UsageError } from "../core/usage-error.js";
 import { abbreviateList } from "../diagnosis/outline.js";
-import { describeLeftOut, findParts, type LeftOut } from "../search/choose-parts.js";
-import { findChangeSince } from "../search/program-state.js";
+import { describeLeftOut, findParts, type LeftOut } from "../record/choose-parts.js";
+import { findChangeSince } from "../record/program-state.js";
 import {
   joinSearches,
   keepSettled,
   listClusterRecords,
   type SearchRecord,
-} from "../search/records.js";
+} from "../record/records.js";
 import {
   findDifference,
   type ResultsFile,
   type ResultsHeader,
   type ResultsLine,
-} from "../search/results-file.js";
-import type { SavedBaseline } from "../search/summary.js";
+} from "../record/results-file.js";
+import type { SavedBaseline } from "../record/summary.js";
 import { canConclude, concludeSearch } from "./conclusion.js";
 import type { FinishedSuite } from "./page.js";
 import {

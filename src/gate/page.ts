@@ -14,7 +14,7 @@ import { renderDocument } from "../report/document.js";
 import { renderHeader } from "../report/header.js";
 import type { PageSummary } from "../report/page-summary.js";
 import { NONE, renderExperimentTable } from "../report/runs-page.js";
-import type { ResultsHeader } from "../search/results-file.js";
+import type { ResultsHeader } from "../record/results-file.js";
 import { listNotices } from "./notices.js";
 import { listLanes, type PartRecords } from "./search-picture.js";
 import type { RecordedSearch } from "./suite-file.js";

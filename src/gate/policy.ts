@@ -17,12 +17,12 @@ import {
   type SearchProgress,
   type SearchState,
 } from "../search/policy.js";
-import { type JobLabel, listClusterRecords, listTrialRecords } from "../search/records.js";
+import { type JobLabel, listClusterRecords, listTrialRecords } from "../record/records.js";
 import { AGE_MAX_MS } from "../search/search.js";
-import { excuse, judgeSearch, listLacks, nameLack, type SearchVerdict } from "./evidence.js";
-import { chooseJob, isNeeded, type ShareState } from "./next-job.js";
-import { findOvertime } from "./overtime.js";
-import type { SubjectShare, TrialShare } from "./shares.js";
+import { excuse, judgeSearch, listLacks, nameLack, type SearchVerdict } from "../search/evidence.js";
+import { chooseJob, isNeeded, type ShareState } from "../search/next-job.js";
+import { findOvertime } from "../search/overtime.js";
+import type { SubjectShare, TrialShare } from "../search/shares.js";
 
 export interface GatePlan {
   readonly shares: readonly SubjectShare[];

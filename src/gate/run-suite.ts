@@ -7,7 +7,7 @@ import { formatSuiteCommand, type Suite, type SuiteTest } from "../config/suite.
 import { completeObserver } from "../core/observer.js";
 import { requireResourcesOfAll } from "../harness/requirements.js";
 import { PAGE_FILES } from "../report/page-summary.js";
-import { openResultsFile } from "../search/results-file.js";
+import { openResultsFile } from "../record/results-file.js";
 import { withRunner } from "../search/workers.js";
 import { type FinishedSuite, writeSuitePage } from "./page.js";
 import { runTest, type TestControls } from "./run-test.js";

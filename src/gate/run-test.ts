@@ -24,16 +24,16 @@ import {
   listClusterRecords,
   listTrialRecords,
   type SearchRecord,
-} from "../search/records.js";
+} from "../record/records.js";
 import { runSearch, type SearchOptions } from "../search/search.js";
-import { joinClusters, summarizeRun } from "../search/summary.js";
+import { joinClusters, summarizeRun } from "../record/summary.js";
 import { limitJobs, type Runner } from "../search/workers.js";
 import { type Conclusion, concludeSearch, describeScope } from "./conclusion.js";
 import { FoundDefects } from "./found-defects.js";
 import { createGatePolicy, describeProgress, type GatePlan } from "./policy.js";
-import { recoverRecords } from "./resume.js";
+import { recoverRecords } from "../search/resume.js";
 import type { SelectedSuite, SelectedTest } from "./select-tests.js";
-import { joinShares } from "./shares.js";
+import { joinShares } from "../search/shares.js";
 import type { SuiteFile, SuiteLine } from "./suite-file.js";
 import {
   type Attempt,

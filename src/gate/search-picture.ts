@@ -14,7 +14,7 @@ import {
   listTrialRecords,
   type SearchRecord,
   type TrialRecord,
-} from "../search/records.js";
+} from "../record/records.js";
 
 /** The records that one part has of a search. */
 export interface PartRecords {

@@ -8,9 +8,9 @@ import { loadSuite, type Suite, type SuiteTest } from "../config/suite.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import { UsageError } from "../core/usage-error.js";
 import { readSearchFlags, WALKING_TIME } from "../search/flags.js";
-import { findSeedOfPart, type Part, readWantedPart, WHOLE } from "../search/parts.js";
-import { findUnfinished } from "../search/results-file.js";
-import { type DrawnTests, joinShares } from "./shares.js";
+import { findSeedOfPart, type Part, readWantedPart, WHOLE } from "../record/parts.js";
+import { findUnfinished } from "../record/results-file.js";
+import { type DrawnTests, joinShares } from "../search/shares.js";
 
 /** The options of `kvtest ci` that say what runs. They have not been validated. */
 export interface SelectionOptions {

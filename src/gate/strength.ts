@@ -4,7 +4,7 @@
  */
 
 import { formatCount, formatNumber } from "../../checker/base/text.js";
-import { listClusterRecords, listTrialRecords, type SearchRecord } from "../search/records.js";
+import { listClusterRecords, listTrialRecords, type SearchRecord } from "../record/records.js";
 
 /** A defect "could well have been missed" if at least this share of such searches would miss it. */
 export const MISS_SHARE = 0.05;

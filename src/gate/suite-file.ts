@@ -1,7 +1,7 @@
 /** What a suite or a campaign appends to its file of results, and how that is read again. */
 
-import type { SearchRecord } from "../search/records.js";
-import { type ResultsFile, readResultsFile } from "../search/results-file.js";
+import type { SearchRecord } from "../record/records.js";
+import { type ResultsFile, readResultsFile } from "../record/results-file.js";
 import type { SearchScope } from "./conclusion.js";
 import type { TestResult } from "./test-result.js";
 

@@ -12,8 +12,8 @@ import {
   type RerunPlan,
 } from "../rerun/policy.js";
 import { findTrialTime, type Job, type Scheduler, type SearchState } from "../search/policy.js";
-import { type JobLabel, listTrialRecords } from "../search/records.js";
-import { isNeeded, TRIAL_MIN_MS, USUAL_TRIAL_MS } from "./next-job.js";
+import { type JobLabel, listTrialRecords } from "../record/records.js";
+import { isNeeded, TRIAL_MIN_MS, USUAL_TRIAL_MS } from "../search/next-job.js";
 
 /**
  * From the first failure on, the search for further defects and the reruns of each known one get equal

@@ -23,8 +23,8 @@ import {
   listTrialRecords,
   type SearchRecord,
   type TrialRecord,
-} from "../search/records.js";
-import { toJudgedCluster } from "../search/summary.js";
+} from "../record/records.js";
+import { toJudgedCluster } from "../record/summary.js";
 import {
   chooseRerun,
   type DefectState,

@@ -5,7 +5,7 @@
 
 import * as z from "zod";
 import { SIGNATURE_FORM } from "../diagnosis/signature.js";
-import { compareProgramStates, programStateSchema } from "../search/program-state.js";
+import { compareProgramStates, programStateSchema } from "../record/program-state.js";
 
 const count = z.int().nonnegative();
 const lines = z.array(z.string()).readonly();

@@ -21,7 +21,7 @@ import { createCast, USUAL_LOAD } from "../plan/cast.js";
 import { drawWalk } from "../plan/mixes.js";
 import { hasSlowCopy, repeatWalk } from "../plan/repeat-walk.js";
 import type { ClusterTest } from "../search/policy.js";
-import type { RunSummary } from "../search/records.js";
+import type { RunSummary } from "../record/records.js";
 import type { DefectShape, Parts, Rerun, RerunKind, Variant } from "./reruns.js";
 import {
   findLastTrial,

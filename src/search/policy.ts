@@ -11,7 +11,7 @@ import {
   listClusterRecords,
   listTrialRecords,
   type SearchRecord,
-} from "./records.js";
+} from "../record/records.js";
 
 /** The part of a policy that the search asks while it runs. Both functions are pure. */
 export interface Scheduler {

@@ -26,9 +26,9 @@ import {
   type RunSummary,
   type SearchRecord,
   type TrialRecord,
-} from "./records.js";
-import { measureStory } from "./stories.js";
-import { summarizeRun } from "./summary.js";
+} from "../record/records.js";
+import { measureStory } from "../record/stories.js";
+import { summarizeRun } from "../record/summary.js";
 
 export interface SearchOptions extends Pick<PoolOptions<Job>, "jobs" | "out" | "signal"> {
   readonly policy: Scheduler;

@@ -10,14 +10,14 @@ import { isDeepStrictEqual } from "node:util";
 import { omit, pick, uniq } from "es-toolkit";
 import { quoteArgument } from "../core/quote-argument.js";
 import { listGaps } from "../gate/merge-parts.js";
-import { describeLeftOut, findParts } from "../search/choose-parts.js";
+import { describeLeftOut, findParts } from "../record/choose-parts.js";
 import {
   joinSearches,
   keepSettled,
   listClusterRecords,
   type SearchRecord,
-} from "../search/records.js";
-import { findDifference, type ResultsFile } from "../search/results-file.js";
+} from "../record/records.js";
+import { findDifference, type ResultsFile } from "../record/results-file.js";
 import { SWEEP_RESULTS } from "./files.js";
 import type { PlannedSweep, SettingScope, SweepScope } from "./plan.js";
 import { reportSweep, type SweepReport } from "./report.js";

@@ -2,9 +2,9 @@
 
 import { maxBy, sortBy, sumBy, takeWhile } from "es-toolkit";
 import type { CheckName } from "../../checker/judge.js";
-import { listLacks } from "../gate/evidence.js";
-import { chooseJob, isNeeded, type ShareState, USUAL_TRIAL_MS } from "../gate/next-job.js";
-import { findOvertime } from "../gate/overtime.js";
+import { listLacks } from "../search/evidence.js";
+import { chooseJob, isNeeded, type ShareState, USUAL_TRIAL_MS } from "../search/next-job.js";
+import { findOvertime } from "../search/overtime.js";
 import { createJob, describeShares, type GatePlan } from "../gate/policy.js";
 import {
   type ClusterState,
@@ -22,7 +22,7 @@ import {
   listClusterRecords,
   listTrialRecords,
   type SearchRecord,
-} from "../search/records.js";
+} from "../record/records.js";
 import { nameShare, type PlannedSetting, type PlannedSweep, SHARES } from "./plan.js";
 import { listBest } from "./recommendation.js";
 import { isOfSurvival, listViolations, nameFailure, reviewRecords } from "./review.js";

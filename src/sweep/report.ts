@@ -1,7 +1,7 @@
 /** All that a sweep has found so far, from its plan and its records. Pure. */
 
 import { uniq } from "es-toolkit";
-import { listTrialRecords, type SearchRecord } from "../search/records.js";
+import { listTrialRecords, type SearchRecord } from "../record/records.js";
 import type { SweepScope } from "./plan.js";
 import {
   doubtUndeclared,

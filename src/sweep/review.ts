@@ -3,7 +3,7 @@
 import { groupBy, minBy } from "es-toolkit";
 import type { ServiceWithout } from "../core/trial.js";
 import type { Score } from "../diagnosis/scorecard.js";
-import type { SearchShare } from "../gate/evidence.js";
+import type { SearchShare } from "../search/evidence.js";
 import {
   type ClusterRecord,
   type JobLabel,
@@ -11,7 +11,7 @@ import {
   listTrialRecords,
   type RunSummary,
   type SearchRecord,
-} from "../search/records.js";
+} from "../record/records.js";
 import { nameShare, type SettingScope, SHARES } from "./plan.js";
 
 /** In a merged sweep, a record also has the number of its part. */

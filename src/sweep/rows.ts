@@ -8,7 +8,7 @@ import type { Setting } from "../config/axes.js";
 import { parseExpectation } from "../core/expectation.js";
 import type { Guarantees } from "../core/guarantees.js";
 import { joinScores, LOST, type Score, STALE } from "../diagnosis/scorecard.js";
-import { judgeSearch, type SearchVerdict } from "../gate/evidence.js";
+import { judgeSearch, type SearchVerdict } from "../search/evidence.js";
 import {
   type ClusterRecord,
   keepSettled,
@@ -16,7 +16,7 @@ import {
   listTrialRecords,
   type RequestCount,
   type SearchRecord,
-} from "../search/records.js";
+} from "../record/records.js";
 import { type JoinedSpeed, joinRequests, joinSpeeds } from "./figures.js";
 import type { SettingScope, SweepScope } from "./plan.js";
 import {

@@ -16,7 +16,7 @@ import { type RunObserver, SILENT_OBSERVER } from "../core/observer.js";
 import type { Scorecard } from "../diagnosis/scorecard.js";
 import { nameSignature } from "../diagnosis/signature.js";
 import { CLUSTERS_DIR } from "../directory/files.js";
-import { recoverRecords } from "../gate/resume.js";
+import { recoverRecords } from "../search/resume.js";
 import { requireResourcesOfAll } from "../harness/requirements.js";
 import type { FinishedRun } from "../run/result.js";
 import type { Job, SearchProgress } from "../search/policy.js";
@@ -26,10 +26,10 @@ import {
   type RunSummary,
   type SearchRecord,
   type Speed,
-} from "../search/records.js";
-import { openResultsFile } from "../search/results-file.js";
+} from "../record/records.js";
+import { openResultsFile } from "../record/results-file.js";
 import { runSearch } from "../search/search.js";
-import { summarizeRun } from "../search/summary.js";
+import { summarizeRun } from "../record/summary.js";
 import { limitJobs, withRunner } from "../search/workers.js";
 import { CommonLoad } from "./common-load.js";
 import { SWEEP_RESULTS } from "./files.js";

@@ -8,7 +8,7 @@ import { formatNumber } from "../../checker/base/text.js";
 import { formatScorecard } from "../../src/cli/summary.js";
 import type { Scorecard } from "../../src/diagnosis/scorecard.js";
 import { readPageSummary } from "../../src/report/page-summary.js";
-import type { SearchRecord } from "../../src/search/records.js";
+import type { SearchRecord } from "../../src/record/records.js";
 import type { SweepReport } from "../../src/sweep/report.js";
 import { recountScores } from "../report/recount-figures.js";
 import { longTest } from "../support/long-tests.js";

@@ -3,7 +3,7 @@
 import { existsSync } from "node:fs";
 import { readSuiteFile } from "../../src/gate/suite-file.js";
 import type { TestResult } from "../../src/gate/test-result.js";
-import { findResultFolders } from "../../src/search/results-file.js";
+import { findResultFolders } from "../../src/record/results-file.js";
 
 export const parseResults = (stdout: string): readonly TestResult[] =>
   (JSON.parse(stdout) as { results: TestResult[] }).results;

@@ -1,8 +1,8 @@
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { keepSettled, listTrialRecords, type SearchRecord } from "../../src/search/records.js";
-import { readResultsFile } from "../../src/search/results-file.js";
+import { keepSettled, listTrialRecords, type SearchRecord } from "../../src/record/records.js";
+import { readResultsFile } from "../../src/record/results-file.js";
 import { listRecords, type SweepLine } from "../../src/sweep/parts.js";
 import { SHARES } from "../../src/sweep/plan.js";
 import type { SweepReport } from "../../src/sweep/report.js";

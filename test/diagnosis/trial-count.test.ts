@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { listDefects } from "../../src/diagnosis/defects.js";
-import { summarizeRun } from "../../src/search/summary.js";
+import { summarizeRun } from "../../src/record/summary.js";
 import { CALM } from "../run/ailing-store.js";
 import { runService } from "../run/virtual-service.js";
 

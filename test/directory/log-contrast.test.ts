@@ -5,7 +5,7 @@ import { join } from "node:path";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { listLogForms } from "../../src/directory/log-contrast.js";
-import { explainDefect, type JudgedCluster } from "../../src/search/stories.js";
+import { explainDefect, type JudgedCluster } from "../../src/record/stories.js";
 import { freshDir } from "../cli/kvtest.js";
 import { rounds } from "../support/rounds.js";
 

@@ -11,9 +11,9 @@ import {
   findUntestedPromise,
   type SearchScope,
 } from "../../src/gate/conclusion.js";
-import type { ClusterRecord, RunSummary, SearchRecord } from "../../src/search/records.js";
+import type { ClusterRecord, RunSummary, SearchRecord } from "../../src/record/records.js";
 import { planReference } from "../config/plan-test.js";
-import { recordCluster, recordTrial } from "./search-records.js";
+import { recordCluster, recordTrial } from "../search/search-records.js";
 
 const SCOPE: SearchScope = {
   shares: [{ name: "usual", subject: "0", share: 1, effects: [] }],

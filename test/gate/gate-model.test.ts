@@ -5,8 +5,8 @@
 
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { judgeSearch, listLacks, type SearchShare } from "../../src/gate/evidence.js";
-import { chooseJob, isNeeded, TRIAL_MIN_MS } from "../../src/gate/next-job.js";
+import { judgeSearch, listLacks, type SearchShare } from "../../src/search/evidence.js";
+import { chooseJob, isNeeded, TRIAL_MIN_MS } from "../../src/search/next-job.js";
 import {
   type JobLabel,
   joinSearches,
@@ -15,9 +15,9 @@ import {
   type RunSummary,
   type SearchRecord,
   type TrialRecord,
-} from "../../src/search/records.js";
+} from "../../src/record/records.js";
 import { rounds } from "../support/rounds.js";
-import { recordCluster } from "./search-records.js";
+import { recordCluster } from "../search/search-records.js";
 
 interface ModelShare extends SearchShare {
   readonly trialMs: number;

@@ -12,7 +12,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { findFreePorts } from "../../src/cluster/free-ports.js";
 import type { TestResult } from "../../src/gate/test-result.js";
-import type { SearchRecord } from "../../src/search/records.js";
+import type { SearchRecord } from "../../src/record/records.js";
 import { kvtest, listProcesses, repoRoot, until } from "../cli/kvtest.js";
 import { createQuirkyProject, project } from "../cli/suite-project.js";
 

@@ -4,7 +4,7 @@ import { readdirSync, readFileSync, realpathSync, writeFileSync } from "node:fs"
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { loadSuite } from "../../src/config/suite.js";
-import type { SearchRecord } from "../../src/search/records.js";
+import type { SearchRecord } from "../../src/record/records.js";
 import { kvtestHere } from "../cli/kvtest.js";
 import { project } from "../cli/suite-project.js";
 import { longTest } from "../support/long-tests.js";

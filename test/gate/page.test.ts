@@ -5,9 +5,9 @@ import type { Outline } from "../../src/diagnosis/outline.js";
 import { type FinishedSuite, writeSuitePage } from "../../src/gate/page.js";
 import { listLanes } from "../../src/gate/search-picture.js";
 import { type Attempt, describeFailure, type TestResult } from "../../src/gate/test-result.js";
-import type { RunSummary } from "../../src/search/records.js";
+import type { RunSummary } from "../../src/record/records.js";
 import { freshDir } from "../cli/kvtest.js";
-import { recordCluster, recordTrial } from "./search-records.js";
+import { recordCluster, recordTrial } from "../search/search-records.js";
 
 const TEST = { name: "<img>", index: 0, expect: [], expected: "valid", unknown: "fail" } as const;
 const suite: FinishedSuite = {

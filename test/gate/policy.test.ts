@@ -7,11 +7,11 @@ import {
   describeProgress,
   type GatePlan,
 } from "../../src/gate/policy.js";
-import { joinShares } from "../../src/gate/shares.js";
+import { joinShares } from "../../src/search/shares.js";
 import type { SearchState } from "../../src/search/policy.js";
-import type { JobLabel, RunSummary, SearchRecord } from "../../src/search/records.js";
+import type { JobLabel, RunSummary, SearchRecord } from "../../src/record/records.js";
 import { planReference } from "../config/plan-test.js";
-import { describeCluster, describeSearch, recordCluster, recordTrial } from "./search-records.js";
+import { describeCluster, describeSearch, recordCluster, recordTrial } from "../search/search-records.js";
 
 const FOR_MS = 60_000;
 const SEED = 100;

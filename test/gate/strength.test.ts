@@ -4,7 +4,7 @@ import { range } from "es-toolkit";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { describeStrength, findMissedRarity, MISS_SHARE } from "../../src/gate/strength.js";
-import { recordCluster, recordTrial } from "./search-records.js";
+import { recordCluster, recordTrial } from "../search/search-records.js";
 
 const recordWalks = (cluster: number, count: number) =>
   range(count).map(() => recordTrial(cluster));

@@ -7,9 +7,9 @@ import { addReruns, leaveOutReruns } from "../../src/gate/with-reruns.js";
 import type { RerunPlan } from "../../src/rerun/policy.js";
 import type { RerunTarget } from "../../src/rerun/target.js";
 import type { ClusterState, Job, Scheduler, SearchState } from "../../src/search/policy.js";
-import type { JobLabel, SearchRecord } from "../../src/search/records.js";
+import type { JobLabel, SearchRecord } from "../../src/record/records.js";
 import { shapeWalk } from "../rerun/play-reruns.js";
-import { describeCluster, recordCluster, recordTrial } from "./search-records.js";
+import { describeCluster, recordCluster, recordTrial } from "../search/search-records.js";
 
 const FOR_MS = 60_000;
 

@@ -6,7 +6,7 @@ import { afterEach, expect, test, vi } from "vitest";
 import { openRerunFile, type RerunFile } from "../../src/rerun/log-file.js";
 import { createRerunPolicy } from "../../src/rerun/policy.js";
 import type { RerunTarget } from "../../src/rerun/target.js";
-import type { SearchRecord } from "../../src/search/records.js";
+import type { SearchRecord } from "../../src/record/records.js";
 import { freshDir } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
 import { LOST, shapeWalk } from "./play-reruns.js";

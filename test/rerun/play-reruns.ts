@@ -11,7 +11,7 @@ import { createRerunPolicy, describeDefect, isRerun } from "../../src/rerun/poli
 import type { DefectShape, Rerun, RerunLog, Variant, Version } from "../../src/rerun/reruns.js";
 import { listNeeds, type RerunTarget } from "../../src/rerun/target.js";
 import type { ClusterState } from "../../src/search/policy.js";
-import type { JobLabel, RunSummary, SearchRecord } from "../../src/search/records.js";
+import type { JobLabel, RunSummary, SearchRecord } from "../../src/record/records.js";
 
 /** What a rerun does. Default: it passes, and goes through a failover. */
 export interface Ending {

@@ -16,13 +16,13 @@ import type {
   RunSummary,
   SearchRecord,
   TrialRecord,
-} from "../../src/search/records.js";
+} from "../../src/record/records.js";
 import {
   describeCluster,
   describeSearch,
   recordCluster,
   recordTrial,
-} from "../gate/search-records.js";
+} from "../search/search-records.js";
 import { HIT, NEW, OLD, repeat } from "./made-up-reruns.js";
 import { LOST, shapeWalk } from "./play-reruns.js";
 

@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { createGatePolicy } from "../../src/gate/policy.js";
 import type { RunControls } from "../../src/harness/run-controls.js";
-import { listClusterRecords, type SearchRecord } from "../../src/search/records.js";
+import { listClusterRecords, type SearchRecord } from "../../src/record/records.js";
 import { runSearch } from "../../src/search/search.js";
 import { freshDir, until } from "../cli/kvtest.js";
 import { plan } from "../sweep/play-sweep.js";

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import type { CheckName } from "../../checker/judge.js";
 import type { Score } from "../../src/diagnosis/scorecard.js";
 import type { ClusterState, Job } from "../../src/search/policy.js";
-import type { JobLabel, RunSummary, SearchRecord, Speed } from "../../src/search/records.js";
+import type { JobLabel, RunSummary, SearchRecord, Speed } from "../../src/record/records.js";
 import { type PlannedSweep, planSweep, SHARES } from "../../src/sweep/plan.js";
 import { createSweepPolicy } from "../../src/sweep/policy.js";
 import { reportSweep } from "../../src/sweep/report.js";

@@ -7,10 +7,10 @@ import {
   listTrialRecords,
   type RunSummary,
   type SearchRecord,
-} from "../../src/search/records.js";
+} from "../../src/record/records.js";
 import { nameShare, type PlannedSweep, SHARES } from "../../src/sweep/plan.js";
 import { createSweepPolicy, describeProgress, runsAlone } from "../../src/sweep/policy.js";
-import { describeCluster, describeSearch, recordCluster } from "../gate/search-records.js";
+import { describeCluster, describeSearch, recordCluster } from "../search/search-records.js";
 import { CHECKS, plan, play, type Store, WALK_MS } from "./play-sweep.js";
 
 const FLAGS = { mode: "quorum", nodes: "3", readQuorum: "2", writeQuorum: "2,3", runs: "2" };

@@ -5,7 +5,7 @@ import { beforeAll, expect, test } from "vitest";
 import { runResolvedTest } from "../../src/harness/run-test.js";
 import { createCast } from "../../src/plan/cast.js";
 import { drawWalk } from "../../src/plan/mixes.js";
-import { listTrialRecords, type SearchRecord } from "../../src/search/records.js";
+import { listTrialRecords, type SearchRecord } from "../../src/record/records.js";
 import { type PlannedSweep, SHARES } from "../../src/sweep/plan.js";
 import { chooseSweepJob } from "../../src/sweep/policy.js";
 import { formatSweepTable } from "../../src/sweep/table.js";

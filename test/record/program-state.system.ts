@@ -7,7 +7,7 @@ import {
   compareProgramStates,
   findChangeSince,
   readProgramState,
-} from "../../src/search/program-state.js";
+} from "../../src/record/program-state.js";
 import { freshDir } from "../cli/kvtest.js";
 
 const home = process.cwd();

@@ -1,12 +1,12 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { listEndedTrials, listOpenClusters, recordLateVerdicts } from "../../src/gate/resume.js";
+import { listEndedTrials, listOpenClusters, recordLateVerdicts } from "../../src/search/resume.js";
 import {
   keepSettled,
   listClusterRecords,
   listTrialRecords,
   type SearchRecord,
-} from "../../src/search/records.js";
+} from "../../src/record/records.js";
 import { recordCluster, recordTrial } from "./search-records.js";
 
 /** What a process appends before it goes on with a search, if every history passes. */

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { readPart, WHOLE } from "../../src/search/parts.js";
+import { readPart, WHOLE } from "../../src/record/parts.js";
 
 test("the part number comes from the flag or from the environment of a scheduler, and is never guessed", () => {
   const read = (flag: string | undefined, env: { readonly [name: string]: string }) => {

@@ -1,7 +1,7 @@
 /** Made-up records and states of a search, in which a test sets only what matters to it. */
 
 import type { ClusterState, SearchState } from "../../src/search/policy.js";
-import type { ClusterRecord, JobLabel, TrialRecord } from "../../src/search/records.js";
+import type { ClusterRecord, JobLabel, TrialRecord } from "../../src/record/records.js";
 
 /** By default, a whole trial of the share "usual" that aims at its situation. */
 export const recordTrial = (cluster: number, more: Partial<TrialRecord> = {}): TrialRecord => ({

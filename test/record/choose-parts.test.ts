@@ -1,7 +1,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { UsageError } from "../../src/core/usage-error.js";
-import { type Candidate, chooseParts, describeLeftOut } from "../../src/search/choose-parts.js";
+import { type Candidate, chooseParts, describeLeftOut } from "../../src/record/choose-parts.js";
 
 /** A part of a search. Those with other options belong to another, and `isOld` ones to other code. */
 interface Started {

@@ -3,10 +3,10 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { SLOW_DISK } from "../../src/core/trial.js";
-import { judgeSearch, type SearchShare } from "../../src/gate/evidence.js";
-import { chooseJob, type ShareState } from "../../src/gate/next-job.js";
+import { judgeSearch, type SearchShare } from "../../src/search/evidence.js";
+import { chooseJob, type ShareState } from "../../src/search/next-job.js";
 import { countRoom } from "../../src/search/policy.js";
-import type { RunSummary, SearchRecord, TrialRecord } from "../../src/search/records.js";
+import type { RunSummary, SearchRecord, TrialRecord } from "../../src/record/records.js";
 import { rounds } from "../support/rounds.js";
 import { recordCluster, recordTrial } from "./search-records.js";
 

@@ -2,14 +2,14 @@
 
 import { minBy, sumBy } from "es-toolkit";
 import { SLOW_DISK } from "../core/trial.js";
-import { countRoom } from "../search/policy.js";
+import { countRoom } from "./policy.js";
 import {
   type JobLabel,
   listClusterRecords,
   listJobs,
   listTrialRecords,
   type SearchRecord,
-} from "../search/records.js";
+} from "../record/records.js";
 import { excuse, type Lack, listLacks, type SearchShare } from "./evidence.js";
 
 /** How the shares of a search stand when a cluster asks for a job. */

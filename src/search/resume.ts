@@ -15,8 +15,8 @@ import {
   type RunSummary,
   type SearchRecord,
   type TrialRecord,
-} from "../search/records.js";
-import { summarizeRun } from "../search/summary.js";
+} from "../record/records.js";
+import { summarizeRun } from "../record/summary.js";
 import type { SubjectShare } from "./shares.js";
 
 /** The trials of a cluster that has no verdict. */

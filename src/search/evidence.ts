@@ -14,7 +14,7 @@ import {
   listTrialRecords,
   type SearchRecord,
   type TrialRecord,
-} from "../search/records.js";
+} from "../record/records.js";
 
 /** What the search knows about a share. */
 export interface SearchShare

@@ -3,8 +3,8 @@
 import { maxBy, sumBy } from "es-toolkit";
 import { estimateDuration, type Instruction, type Trial } from "../core/trial.js";
 import { drawTrial } from "../plan/shares.js";
-import type { Overtime, SearchState } from "../search/policy.js";
-import { listTrialRecords, type SearchRecord, type TrialRecord } from "../search/records.js";
+import type { Overtime, SearchState } from "./policy.js";
+import { listTrialRecords, type SearchRecord, type TrialRecord } from "../record/records.js";
 import { isNeeded } from "./next-job.js";
 import type { SubjectShare } from "./shares.js";
 
