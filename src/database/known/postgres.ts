@@ -37,7 +37,11 @@ export const promisesOf = ({
 }: {
   readonly [name: string]: string;
 }): Promises => ({
-  transactions: PROMISED_ISOLATION[isolation] ?? null,
+  // Serializable transactions do not extend to a standby (section 13.4.1), which has repeatable read.
+  transactions:
+    PROMISED_ISOLATION[
+      reads === "any" && isolation === "serializable" ? "repeatable-read" : isolation
+    ] ?? null,
   ...(reads === "any" ? { registers: null } : {}),
 });
 
