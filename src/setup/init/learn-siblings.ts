@@ -217,6 +217,9 @@ async function learnContext(survey: Survey, http: HttpTemplate): Promise<readonl
     return [
       { field: ["http", "read", "context"], problem, correction: context, advice },
       { field: ["http", "write", field], problem, correction },
+      ...listContexts(http, blind, "delete")
+        .filter((one) => one.context === context && one.field === field)
+        .map((one) => ({ field: ["http", "delete", field], problem, correction: one.correction })),
     ];
   }
 
@@ -229,7 +232,7 @@ async function learnContext(survey: Survey, http: HttpTemplate): Promise<readonl
   ];
 }
 
-/** A part of a reply that may be the context, and a write that sends it back. */
+/** A part of a reply that may be the context, and a write or a delete that sends it back. */
 interface ContextCandidate {
   readonly name: string;
   /** Its place, as in the field `context` of a read. */
@@ -243,8 +246,15 @@ interface ContextCandidate {
 const OWN_HEADERS_OF_HTTP = /^(content-.*|transfer-encoding|connection|keep-alive|date|server)$/;
 
 /** A header goes back as a header, and a member of the reply as one of the body or as a parameter. */
-function listContexts(http: HttpTemplate, read: SentRequest): readonly ContextCandidate[] {
-  const { path, headers = {}, body = "" } = addDefaults("write", http.write);
+function listContexts(
+  http: HttpTemplate,
+  read: SentRequest,
+  f: "write" | "delete" = "write",
+): readonly ContextCandidate[] {
+  const request = http[f];
+  if (request === undefined) return [];
+
+  const { path, headers = {}, body = "" } = addDefaults(f, request);
   const inHeaders = read.headerNames
     .filter((name) => !OWN_HEADERS_OF_HTTP.test(name))
     .map((name): ContextCandidate => {
