@@ -27,6 +27,7 @@ import { createModel } from "./model/models.js";
 import { checkAvailability } from "./run/availability.js";
 import { checkCompletion, checkRecovery } from "./run/completion.js";
 import { checkConvergence } from "./run/convergence.js";
+import { type Excuse, type ExcuseReason, joinIfAny } from "./run/excuses.js";
 import { nameFaults } from "./run/fault-names.js";
 import { checkLogs } from "./run/logs.js";
 import {
@@ -160,6 +161,8 @@ export interface RunVerdict {
   readonly verdicts: readonly CheckResult[];
   /** The acknowledged writes that are missing at the end, or null if they were not counted. */
   readonly lostWrites: LostWrites | null;
+  /** The crashes, wrong answers, hangs and answers that did not count, by their reasons. Absent if all did. */
+  readonly excuses?: readonly Excuse[];
 }
 
 /** Whether the verdict is about how well the database was tested, not about what it guarantees. */
@@ -362,6 +365,7 @@ export function judgeHistory(history: History, options: JudgeOptions): RunVerdic
     expectedChecks,
     verdicts,
     lostWrites,
+    excuses: joinIfAny(verdicts.flatMap(({ excuses = [] }) => excuses)),
   };
 }
 
@@ -438,15 +442,24 @@ function excuseDestruction(
   let what =
     "changed files, which the database does not promise to survive; require that with --expect";
   let details: DetailsByChecker["expected"] = null;
+  let reason: ExcuseReason = "unpromised-damage";
   if (destroyed.phase === "end") {
+    reason = "not-undone";
     details = { lacks: "undo" };
     what = `may not have been undone (${textOf(evidence)})`;
   } else if (unrepaired.length > 0) {
+    reason = "not-repaired";
     details = { lacks: "repair" };
     what = `emptied a node before the repair of ${unrepaired.join(", ")} was seen; to see it, kvtest needs a dump or a repair in the definition, and faults without fixed times`;
   }
   const because = `${nameFaults(history).get(destroyed.fault)} ${what}. Observed: ${excused.map(describeVerdict).join(", ")}.`;
-  const excuse: CheckResult = { ...undecided("expected", because), details, role: "evidence" };
+  const excuses = [{ reason, count: excused.length, example: describeVerdict(excused[0]!) }];
+  const excuse: CheckResult = {
+    ...undecided("expected", because),
+    details,
+    role: "evidence",
+    excuses,
+  };
   return { excused: excused.map(({ checker }) => checker), excuse: [excuse] };
 }
 

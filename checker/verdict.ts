@@ -6,6 +6,7 @@ import type { Finding } from "./finding.js";
 import type { ProofExtent } from "./history/proof-extent.js";
 import type { Pattern } from "./pattern.js";
 import type { Row } from "./row.js";
+import type { Excuse } from "./run/excuses.js";
 
 /**
  * Combined verdicts take the highest severity: unknown never hides invalid and never counts as
@@ -69,6 +70,8 @@ export interface CheckResult<Details = unknown> {
    * them, or could not.
    */
   readonly lostWrites?: LostWrites;
+  /** What this checker has seen and not counted. Absent if there is nothing. */
+  readonly excuses?: readonly Excuse[];
 }
 
 export type { Row };

@@ -5,6 +5,7 @@ export type { CheckerName } from "../checker/checker-names.js";
 export type { Checks } from "../checker/checks.js";
 export type { Json } from "../checker/history/event.js";
 export type { Checker, RunVerdict } from "../checker/judge.js";
+export type { Excuse, ExcuseReason } from "../checker/run/excuses.js";
 export type { CheckResult, Validity } from "../checker/verdict.js";
 export type {
   Container,
@@ -24,7 +25,7 @@ export {
 } from "./config/suite.js";
 export { defineTest, type Test } from "./config/test.js";
 export type { Endpoint } from "./core/endpoint.js";
-export type { RunConfig } from "./core/test-spec.js";
+export type { RerunCommand, RunConfig } from "./core/test-spec.js";
 export { UsageError } from "./core/usage-error.js";
 export type { CustomOperation } from "./database/database-client.js";
 export {
@@ -64,6 +65,7 @@ export type { HttpRequest, HttpTemplate } from "./database/templates/http.js";
 export type { ReplyPattern } from "./database/templates/template.js";
 export type { Baseline, Defect, SuiteViolation } from "./diagnosis/defects.js";
 export type { Score } from "./diagnosis/scorecard.js";
+export type { StoryText } from "./diagnosis/story-text.js";
 export type { Violation } from "./diagnosis/violations.js";
 export { listRuns, type RunSummary } from "./directory/archive.js";
 export type { Observer } from "./library/options.js";

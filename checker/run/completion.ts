@@ -13,10 +13,12 @@ import { columnsOf, OK } from "../history/operation-columns.js";
 import { isMismatchError } from "../history/outcome.js";
 import { finishSentence } from "../sentence.js";
 import type { CheckResult } from "../verdict.js";
+import { excuseOnce, joinIfAny } from "./excuses.js";
 import { readCause } from "./exit-cause.js";
 import { blameMachine } from "./machine.js";
 import {
   type FailedService,
+  fieldsOf,
   markLoad,
   nodeReturn,
   type Remark,
@@ -53,6 +55,8 @@ export interface Untested {
   readonly why: string;
   /** Set if `why` says how the user can have them tested. */
   readonly isOptIn?: boolean;
+  /** Set if the pass says little without them, so that they are named first. */
+  readonly isLargest?: boolean;
 }
 
 /** What a run covered, in words. Each field is empty if there is nothing to say. */
@@ -80,6 +84,8 @@ export interface CompletionDetails extends Coverage {
   /** Whether a takeover or another situation is all that a pass lacks. */
   readonly hasMissedAim: boolean;
   readonly interrupted: boolean;
+  /** If the run was stopped while it waited for the database to serve or agree: what was wrong. */
+  readonly abandonedWait?: string;
   /** Whether the run was interrupted, or ended after its baseline. */
   readonly endedEarly: boolean;
   /** Whether the database worked after the last fault, however little it did before. */
@@ -138,10 +144,12 @@ export function checkCompletion(
     because: reasons.length === 0 ? covered.join(" ") : `${reasons.join("; ")}.`,
     role: "evidence",
     witness: [],
+    excuses: joinIfAny(record?.excuses ?? []),
     details: {
       reached,
       hasMissedAim: missedAim !== "",
       interrupted,
+      abandonedWait: record?.end === "complete" ? undefined : record?.parked,
       endedEarly: interrupted || silent !== null,
       recovered: atEnd.length === 0,
       reasons,
@@ -187,11 +195,30 @@ export function checkRecovery(history: History, record: RunRecord): CheckResult<
   const what = `${(waitedMs / 1000).toFixed(0)} s after ${name === "" ? unnamed : `the trial "${name}"`}, ${services}`;
   const verdict = { checker: "recovered", role: "evidence", witness: [], details: null } as const;
 
-  const doubt =
-    baseline === null
-      ? "the history does not record what it served before"
-      : blameMachine(record, unrecovered);
-  if (doubt !== null) return { ...verdict, status: "unknown", because: `${what}, but ${doubt}.` };
+  if (baseline === null) {
+    const because = `${what}, but the history does not record what it served before.`;
+    return { ...verdict, status: "unknown", because };
+  }
+  // The store may well have carried out the writes that it has answered in other words.
+  const { reverted = -1 } = trials.findLast(({ from }) => from < index) ?? {};
+  const isAnswered = history.run!.some(
+    (event) =>
+      event.f === "excused" &&
+      fieldsOf(event.value)["reason"] === "unknown-reply" &&
+      event.index > reverted,
+  );
+  if (isAnswered) {
+    return {
+      ...verdict,
+      status: "unknown",
+      because: `${what}, but it answered writes in a new form.`,
+    };
+  }
+  const blame = blameMachine(record, unrecovered);
+  if (blame !== null) {
+    const excuses = [excuseOnce(blame.reason, what)];
+    return { ...verdict, status: "unknown", because: `${what}, but ${blame.why}.`, excuses };
+  }
 
   const failed = history.operations.findLast((op) => op.invoked < index && op.type !== "ok");
   const limit = isUserLimit
@@ -281,7 +308,7 @@ function describeEarlyEnd({ run = [] }: History, record: RunRecord | null): stri
   const parked = record.parked === undefined ? "" : `, while it waited because ${record.parked}`;
   return record.end === "interrupted"
     ? `the run was interrupted after ${((run.at(-1)?.time ?? 0) / 1e9).toFixed(1)} s${parked}`
-    : "the run was interrupted: its history stops before the end";
+    : `the run was interrupted: its history stops before the end${parked}`;
 }
 
 /** What keeps a run from passing, in words. */
@@ -425,6 +452,12 @@ function quoteError(failed: readonly Operation[]): string {
   return `: ${formatCount(count, "operation")} ended with "${error.slice(0, ERROR_LENGTH_MAX)}"`;
 }
 
+const DEPOSED_LEADER: Remark = {
+  what: "reads at a deposed leader",
+  why: "add a `leader` request to the definition",
+  isOptIn: true,
+};
+
 /** A trial counts as tested if one of its faults took effect. */
 function describeCoverage(history: History, record: RunRecord): Coverage {
   const facts = summarizeFaults(history, []);
@@ -463,6 +496,7 @@ function describeCoverage(history: History, record: RunRecord): Coverage {
 
   // A trial that had no effect once is not reported if it was effective another time.
   const remarks = [
+    ...(record.excuses.some(({ reason }) => reason === "unknown-leader") ? [DEPOSED_LEADER] : []),
     ...history.faults.flatMap(({ value }) => readSpared(value)),
     ...ineffective.filter(({ what }) => !tested.includes(what)),
     ...(record.untested ?? []),
@@ -480,6 +514,7 @@ function describeCoverage(history: History, record: RunRecord): Coverage {
       what: [...new Set(all)],
       why,
       isOptIn: remarks.find((one) => one.why === why)!.isOptIn,
+      isLargest: why === DEPOSED_LEADER.why || undefined,
     })),
   };
 }

@@ -15,8 +15,9 @@ import { cutHistory, eventsOf, type History, type Operation } from "../history/o
 import { joinSentences, keyPhrase, nodePhrase, type Sentence, sentenceText } from "../sentence.js";
 import { type CheckResult, toValidity } from "../verdict.js";
 import type { ComparisonResult, ConvergenceDetails, Disagreement } from "./convergence-details.js";
+import { type Excuse, excuseOnce, joinIfAny } from "./excuses.js";
 import { nameFaults } from "./fault-names.js";
-import { blameMachine } from "./machine.js";
+import { type Blame, blameMachine } from "./machine.js";
 import { describeValues, listReplicas } from "./replica-values.js";
 import { collectDumpRounds, type Dump, type DumpRounds } from "./rounds.js";
 import { type RecordedWait, type ReplicaWait, readRunRecord } from "./run-record.js";
@@ -144,7 +145,8 @@ export function checkConvergence(
     invoked: [...listed, ...waits.flatMap(({ shortfall }) => shortfall?.invoked ?? [])],
     foundAt: listed.map((invoked) => foundAt.get(invoked)!),
   };
-  return { ...shown, details, lostWrites: isMeasured ? lostWrites : undefined };
+  const excuses = joinIfAny(verdicts.flatMap((verdict) => verdict.excuses ?? []));
+  return { ...shown, details, excuses, lostWrites: isMeasured ? lostWrites : undefined };
 }
 
 /**
@@ -238,6 +240,7 @@ const compareStates = (
     because: findings ? describeViolation(findings) : describe(comparison),
     witness: status === "invalid" ? collectWitness(comparison) : [],
     details: detailsOf(comparison),
+    excuses: listExcuses(comparison),
     findings,
     lostWrites: comparison.isLossMeasured
       ? { count: lost.length, possibly: 0, invoked: lost.map(({ invoked }) => invoked) }
@@ -268,7 +271,7 @@ interface Comparison {
   readonly settled: boolean;
   readonly wait: RecordedWait | null;
   /** Why the machine explains that the replicas did not catch up in time. */
-  readonly excuse: string | null;
+  readonly excuse: Blame | null;
   /** The names of the faults that never ended. */
   readonly openFaults: readonly string[];
   readonly isLossMeasured: boolean;
@@ -378,6 +381,12 @@ const findAgreement = (
 /** Time between the last disturbance and the latest dump. */
 const quietTimeMs = (states: readonly Dump[], { disturbance }: DumpRounds): number =>
   Math.max(0, ...states.map(({ op }) => (op.invokedTime - disturbance.time) / 1e6));
+
+function listExcuses({ excuse, final }: Comparison): readonly Excuse[] | undefined {
+  if (excuse === null || final.disagreements.length === 0) return undefined;
+  const keys = formatCount(final.disagreements.length, "key");
+  return [excuseOnce(excuse.reason, `the nodes still differed in ${keys}`)];
+}
 
 const detailsOf = ({
   dumpRounds,
@@ -502,7 +511,7 @@ const describeUnknown = (comparison: Comparison): string => {
     return `${differ}${formatList(openFaults)} never ended.`;
   }
   const waited = `kvtest waited ${formatSeconds(wait?.waitedMs ?? 0)}; ${ALLOW_MORE}.`;
-  if (differ !== "" && excuse !== null) return `${differ}${excuse}.`;
+  if (differ !== "" && excuse !== null) return `${differ}${excuse.why}.`;
   if (wait?.outcome === "changing") return `The ${noun}s were still changing. ${waited}`;
   if (differ !== "" && wait?.outcome === "abandoned") {
     return `${differ}kvtest stopped waiting after ${formatSeconds(wait.waitedMs)}, because the verdict did not depend on it.`;

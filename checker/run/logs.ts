@@ -4,6 +4,7 @@ import { formatCount } from "../base/text.js";
 import { type Finding, showNodeEvent } from "../finding.js";
 import type { History } from "../history/operation.js";
 import type { CheckResult } from "../verdict.js";
+import { excuseOnce, joinIfAny } from "./excuses.js";
 import { findForm } from "./log-form.js";
 import { blameMachine } from "./machine.js";
 import type { RunRecord } from "./run-record.js";
@@ -17,8 +18,12 @@ export function checkLogs(
   record: RunRecord,
 ): CheckResult<{ readonly lines: RunRecord["logged"] }> | null {
   const { logged } = record;
-  const forbidden = logged.filter(
-    (line) => line.isForbidden && blameMachine(record, { ...line, waitedMs: 0 }) === null,
+  const matching = logged
+    .filter(({ isForbidden }) => isForbidden)
+    .map((line) => ({ line, blame: blameMachine(record, { ...line, waitedMs: 0 }) }));
+  const forbidden = matching.filter(({ blame }) => blame === null).map(({ line }) => line);
+  const excuses = matching.flatMap(({ line, blame }) =>
+    blame === null ? [] : excuseOnce(blame.reason, `${line.node} logged "${line.text}"`),
   );
   const first = forbidden[0] ?? logged[0];
   if (first === undefined) return null;
@@ -45,5 +50,6 @@ export function checkLogs(
     witness: forbidden.map(({ index }) => index),
     details: { lines: logged },
     findings,
+    excuses: joinIfAny(excuses),
   };
 }

@@ -3,6 +3,7 @@
  * failed.
  */
 
+import type { ExcuseReason } from "./excuses.js";
 import type { TimeRange } from "./performance-details.js";
 import type { RunRecord, WaitLoad } from "./run-record.js";
 
@@ -11,6 +12,12 @@ interface EndedWait extends WaitLoad {
   readonly index: number;
   readonly time: number;
   readonly waitedMs: number;
+}
+
+/** The excuse for one event, and what was measured, in words. */
+export interface Blame {
+  readonly reason: ExcuseReason;
+  readonly why: string;
 }
 
 /**
@@ -22,16 +29,18 @@ interface EndedWait extends WaitLoad {
 export function blameMachine(
   { unwritable, late }: Pick<RunRecord, "unwritable" | "late">,
   { index, time, starvedShare = 0, ...wait }: EndedWait,
-): string | null {
-  if (unwritable !== null && unwritable.index < index) return unwritable.why;
+): Blame | null {
+  if (unwritable !== null && unwritable.index < index) return unwritable;
   if (isStarved(starvedShare)) {
-    return `the machine was so busy that a node waited for a processor for ${(100 * starvedShare).toFixed(0)} % of that time`;
+    const why = `the machine was so busy that a node waited for a processor for ${(100 * starvedShare).toFixed(0)} % of that time`;
+    return { reason: "busy-machine", why };
   }
 
   const waitedMs = wait.aloneMs ?? wait.waitedMs;
   const lateMs = measureLag(late, { fromMs: time / 1e6 - waitedMs, toMs: time / 1e6 });
   if (2 * lateMs <= waitedMs) return null;
-  return `the machine was too busy to run kvtest for ${(lateMs / 1000).toFixed(0)} s of that time`;
+  const why = `the machine was too busy to run kvtest for ${(lateMs / 1000).toFixed(0)} s of that time`;
+  return { reason: "busy-machine", why };
 }
 
 /** Whether a node that waited for a processor for this share of the time had no fair chance. */

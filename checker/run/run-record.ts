@@ -17,6 +17,7 @@ import { memoize } from "../base/memoize.js";
 import type { RunEvent } from "../history/event.js";
 import type { History } from "../history/operation.js";
 import { columnsOf, NEVER } from "../history/operation-columns.js";
+import { EXCUSE_REASONS, type Excuse, excuseOnce, joinExcuses } from "./excuses.js";
 import { faultIntervals } from "./fault-times.js";
 
 /** The values of run events, by their `f`. */
@@ -65,8 +66,16 @@ export type RunEventValues = {
   readonly leader: string | null;
   /** A timer of kvtest has fired so many milliseconds late. */
   readonly late: Parsed<typeof lateTimer>;
-  /** Why the machine keeps a node or the run from writing, such as a full disk. */
+  /** The disk of the run was measured to be full. The text says what to do. */
   readonly unwritable: string;
+  /** A node has failed with an error about a folder that kvtest keeps read-only. The text says what to do. */
+  readonly "read-only": string;
+  /** An answer or a wait does not count. */
+  readonly excused: Parsed<typeof excused>;
+  /** Reads have returned this key, and no dump had it before or after. From here on, keys are read. */
+  readonly "partial-dump": string;
+  /** A signal or a search has asked the run to stop. */
+  readonly stopping: null;
   /**
    * The method of a user's client for this operation has returned nothing, which the history has as
    * null. This is recorded once for each method.
@@ -124,8 +133,8 @@ const failedService = z.extend(service, {
  * Whether the other nodes serve every key while one node is away. As long as that is neither stated
  * nor measured, there is no such value.
  */
-export type Failover = Parsed<typeof failoverStates>;
-const failoverStates = z.discriminatedUnion("state", [
+export type Failover = Parsed<typeof failover>;
+const failover = z.discriminatedUnion("state", [
   z.object({
     state: z.literal("known"),
     /** How long it takes until the last key is served. */
@@ -142,14 +151,6 @@ const failoverStates = z.discriminatedUnion("state", [
   // Keys stayed blocked although the definition does not say so. `blocked` has what was seen.
   z.object({ state: z.literal("blocked"), blocked: z.string() }),
 ]);
-const failover = z.pipe(z.transform(addState), failoverStates);
-
-/** Histories of earlier versions have no `state`, and null for the time if keys stay blocked. */
-function addState(value: unknown): unknown {
-  if (!isObject(value) || "state" in value) return value;
-  if (value["ms"] !== null) return { ...value, state: "known" };
-  return { ...value, state: typeof value["blocked"] === "string" ? "blocked" : "never" };
-}
 
 /** Whether nothing says that the keys of an absent node stay blocked. */
 export const mayFailOver = (given: Failover | undefined): boolean =>
@@ -201,9 +202,7 @@ const probedKeys = z.object({
   successor: maybe(z.string()),
 });
 
-/** Earlier versions divided the served keys among several lists, so all lists are read as one. */
-export const readProbedKeys = (fields: JsonObject): ProbedKeys =>
-  probedKeys.parse({ ...fields, served: Object.values(fields).filter(isArray).flat() });
+export const readProbedKeys = (fields: JsonObject): ProbedKeys => probedKeys.parse(fields);
 
 /** The probe keys that were not served at the end of an outage, although they were tried for `ms`. */
 export type LastKeys = Parsed<typeof lastKeys>;
@@ -434,7 +433,11 @@ export const nodeExit = z.object({
    * nor the definition allows the exit.
    */
   allowed: orNull(z.string()),
+  /** The kind of that reason. Default: may-exit. */
+  excuse: maybe(z.enum(EXCUSE_REASONS)),
 });
+
+const excused = z.object({ reason: z.enum(EXCUSE_REASONS), example: textOr("") });
 
 /** An acknowledged write of the smoke test that reads have missed, although the test forbids that. */
 export type MissedWrite = Parsed<typeof missedWrite>;
@@ -552,7 +555,13 @@ export interface RunRecord extends RunStarted {
   /** The timers of kvtest that fired late, each with its delay. */
   readonly late: readonly Recorded<RunEventValues["late"]>[];
   /** When and why the machine first kept something from writing; null if it never did. */
-  readonly unwritable: { readonly index: number; readonly why: string } | null;
+  readonly unwritable: {
+    readonly index: number;
+    readonly why: string;
+    readonly reason: "full-disk" | "read-only";
+  } | null;
+  /** The answers and waits that did not count when they were recorded. */
+  readonly excuses: readonly Excuse[];
   /** Index of the event that begins the final phase; null: the run did not get there. */
   readonly finalFrom: number | null;
   readonly hasFinalReads: boolean;
@@ -566,6 +575,12 @@ export interface RunRecord extends RunStarted {
    */
   readonly end: "complete" | "interrupted" | "missing";
 }
+
+const PARTIAL_DUMP: Remark = {
+  what: "the replicas themselves",
+  why: "the dump lacks keys that reads return",
+  isOptIn: true,
+};
 
 /** Reads the events about the run. Returns null for histories that kvtest did not record. */
 export const readRunRecord = memoize(({ run = [] }: History): RunRecord | null => {
@@ -587,7 +602,7 @@ export const readRunRecord = memoize(({ run = [] }: History): RunRecord | null =
   const omitted = parseLast("left-out", leftOut);
   const before = last("baseline") ? parseLast("baseline", baseline) : null;
   const files = all("files", fileFindings).at(-1);
-  const unwritable = run.find(({ f }) => f === "unwritable");
+  const unwritable = run.find(({ f }) => f === "unwritable" || f === "read-only");
   const parking = run.findLast(({ f }) => f === "parked" || f === "unparked");
   const trials = parseTrials(run);
 
@@ -607,7 +622,11 @@ export const readRunRecord = memoize(({ run = [] }: History): RunRecord | null =
   return {
     ...plan,
     faults: [plan, ...trials, omitted].flatMap(({ faults = [] }) => faults),
-    untested: [...omitted.untested, ...(plan.untested ?? [])],
+    untested: [
+      ...(last("partial-dump") ? [PARTIAL_DUMP] : []),
+      ...omitted.untested,
+      ...(plan.untested ?? []),
+    ],
     baseline: before,
     failover: last("measured") ? parseLast("measured", maybe(failover)) : before?.failover,
     exits: all("exit", nodeExit),
@@ -620,8 +639,13 @@ export const readRunRecord = memoize(({ run = [] }: History): RunRecord | null =
     slowRecoveriesMs: all("unparked", unparked).map(({ waitedMs }) => waitedMs),
     late: all("late", lateTimer),
     unwritable: unwritable
-      ? { index: unwritable.index, why: textOf(unwritable.value) ?? "" }
+      ? {
+          index: unwritable.index,
+          why: textOf(unwritable.value) ?? "",
+          reason: unwritable.f === "read-only" ? "read-only" : "full-disk",
+        }
       : null,
+    excuses: joinExcuses(all("excused", excused).map((one) => excuseOnce(one.reason, one.example))),
     finalFrom: last("final")?.index ?? null,
     sharedFiles: files?.shared,
     earlierFiles: files?.earlier,

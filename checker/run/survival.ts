@@ -5,9 +5,11 @@ import { type Finding, showNodeEvent } from "../finding.js";
 import type { History } from "../history/operation.js";
 import { finishSentence } from "../sentence.js";
 import type { CheckResult } from "../verdict.js";
+import { reportsDefect } from "./error-reports.js";
+import { excuseOnce, joinIfAny } from "./excuses.js";
 import { identifyCause, quoteCause, readCause } from "./exit-cause.js";
 import { faultIntervals } from "./fault-times.js";
-import { blameMachine } from "./machine.js";
+import { type Blame, blameMachine } from "./machine.js";
 import type { RunRecord } from "./run-record.js";
 
 type RecordedExit = RunRecord["exits"][number];
@@ -31,10 +33,10 @@ const LISTED_MAX = 20;
  * allows that.
  */
 export function checkSurvival(history: History, record: RunRecord): CheckResult<SurvivalDetails> {
-  const exits = record.exits.map((exit) => ({
-    ...exit,
-    allowed: exit.allowed ?? findExcuse(exit, history, record),
-  }));
+  const exits = record.exits.map((exit): RecordedExit => {
+    const found = exit.allowed === null ? findExcuse(exit, history, record) : null;
+    return found === null ? exit : { ...exit, allowed: found.why, excuse: found.reason };
+  });
   const crashes = exits.filter(({ allowed }) => allowed === null);
   const allowed = exits.filter((exit) => exit.allowed !== null);
   const details = {
@@ -43,7 +45,10 @@ export function checkSurvival(history: History, record: RunRecord): CheckResult<
     crashCount: crashes.length,
     allowedCount: allowed.length,
   };
-  const verdict = { checker: "survived", role: "evidence" } as const;
+  const excuses = joinIfAny(
+    allowed.map((exit) => excuseOnce(exit.excuse ?? "may-exit", describeAllowedExit(exit))),
+  );
+  const verdict = { checker: "survived", role: "evidence", excuses } as const;
 
   const [first] = crashes;
   if (first === undefined) {
@@ -104,6 +109,15 @@ export function describeExit({ node, state, status, time }: Omit<RecordedExit, "
   return `${node} ${what} (${status}) at ${(time / 1e9).toFixed(1)} s`;
 }
 
+function describeAllowedExit(exit: RecordedExit): string {
+  const { kind, why } = readCause(exit);
+  const error = kind === "new" ? "" : `, with "${why.split("\n")[0]!.slice(0, QUOTED_MAX)}"`;
+  return `${describeExit(exit)}${error}`;
+}
+
+/** So many characters of an error are quoted in an excuse. */
+const QUOTED_MAX = 120;
+
 function describeAllowed([first, ...others]: readonly RecordedExit[]): string {
   if (first === undefined) return "No node crashed, and every stopped node started again.";
   const more =
@@ -115,13 +129,10 @@ function describeAllowed([first, ...others]: readonly RecordedExit[]): string {
  * Explains why this exit proves nothing against the database, or returns null if there is no
  * excuse. A node that stays down still keeps the run from passing.
  */
-function findExcuse(
-  { state, status, index, time, log }: RecordedExit,
-  history: History,
-  record: RunRecord,
-): string | null {
-  if (record.end !== "complete" && /SIG(?:TERM|INT|HUP|KILL)/.test(status)) {
-    return "the signal that ended the run may have reached it too";
+function findExcuse(exit: RecordedExit, history: History, record: RunRecord): Blame | null {
+  const { state, index, time } = exit;
+  if (hasEndedWithKvtest(exit, history, record)) {
+    return { reason: "same-signal", why: "the signal that ended the run may have reached it too" };
   }
 
   // Only a node that was not ready in time has missed a deadline. Its wait is counted from the time
@@ -134,20 +145,45 @@ function findExcuse(
   });
   if (machine !== null) return machine;
 
-  // The remaining excuses are for a node that did not start again.
-  if (state === "running") return null;
-  if (log.some((line) => /address (?:is )?already in use|EADDRINUSE/i.test(line))) {
-    return "its port was not free";
+  // The remaining excuses are for a node that did not start again, and has not crashed in its start.
+  if (state === "running" || hasCrashed(exit)) return null;
+  if (/address (?:is )?already in use|EADDRINUSE/i.test(readCause(exit).why)) {
+    return { reason: "port-in-use", why: "its port was not free" };
   }
 
   const isAfterFaults = record.trials.some(({ reverted, to }) => reverted < index && index < to);
   if (isAfterFaults) return null;
-  if (state === "not-ready") return "it gets another try after the faults";
+  const reason = "start-under-fault";
+  if (state === "not-ready") return { reason, why: "it gets another try after the faults" };
 
   // One of the active faults is the fault that stopped the node, so an excuse needs a second one.
   const faults = faultIntervals(history.faults, Number.POSITIVE_INFINITY, (event) => event.index);
   const active = faults.filter(({ from, to }) => from < index && index < to);
-  return active.length > 1 ? "another fault was active while it started" : null;
+  return active.length > 1 ? { reason, why: "another fault was active while it started" } : null;
+}
+
+/** No fault gives a program a reason to fail an assertion, or to touch memory that it does not have. */
+const hasCrashed = (exit: RecordedExit): boolean =>
+  /SIG(?:ABRT|BUS|FPE|ILL|SEGV)/.test(exit.status) || reportsDefect(readCause(exit).why);
+
+/** kvtest notices a signal of its own, and the exit of a node, within this time of each other. */
+const SAME_MOMENT_NS = 1e9;
+
+/**
+ * Whether a signal has ended the node at the moment at which the run was stopped, as when a scheduler
+ * ends all processes of a job. The history of a run that was killed just ends at that moment.
+ */
+function hasEndedWithKvtest(
+  { status, time }: RecordedExit,
+  history: History,
+  { end }: RunRecord,
+): boolean {
+  if (end === "complete" || !/SIG(?:TERM|INT|HUP|KILL)/.test(status)) return false;
+
+  const events = history.run ?? [];
+  const latest = Math.max(events.at(-1)!.time, history.operations.at(-1)?.invokedTime ?? 0);
+  const stopTime = events.find(({ f }) => f === "stopping")?.time ?? latest;
+  return time > stopTime - SAME_MOMENT_NS;
 }
 
 /**

@@ -167,6 +167,18 @@ export async function judgeFailedRun(
   dir: string,
   options: JudgeRunOptions,
 ): Promise<(JudgedRun & Pick<RecordedRun, "config">) | null> {
+  const judged = await judgeUnfinishedRun(dir, options);
+  if (judged === null || judgeWithoutLimits(judged.verdict) !== "invalid") return null;
+
+  const { config } = judged;
+  return { config, ...(await judgeRun({ dir, config, messages: [], hasFailed: true }, options)) };
+}
+
+/** Gives a history that stops before the end of its run a verdict, without a diagnosis. It writes nothing. */
+export async function judgeUnfinishedRun(
+  dir: string,
+  options: CheckOptions,
+): ReturnType<typeof judgeFailedRun> {
   const stored = readConfig(dir);
   const read = await readHistoryFile(join(dir, RUN_FILES.history), { allowTruncatedTail: true });
   if (!stored.ok || !read.ok) return null;
@@ -174,13 +186,14 @@ export async function judgeFailedRun(
   // The checkers of the user are left out, because they may take the end of the history for the end
   // of the run.
   const config = stored.value;
-  const verdict = judgeHistory(
-    read.history,
-    createJudgeOptions(config, { ...options, checkers: [] }),
-  );
-  if (judgeWithoutLimits(verdict) !== "invalid") return null;
-
-  return { config, ...(await judgeRun({ dir, config, messages: [], hasFailed: true }, options)) };
+  const judging = createJudgeOptions(config, { ...options, checkers: [] });
+  return {
+    config,
+    verdict: judgeHistory(read.history, judging),
+    violations: [],
+    table: null,
+    logs: [],
+  };
 }
 
 /**
@@ -198,7 +211,7 @@ export async function judgeFailedStart(
 
   // Reruns repeat trials, and it has had none. Only its search starts enough clusters to show it again.
   const { nodes } = stored.value;
-  writeJson(join(dir, RUN_FILES.config), { ...stored.value, like: undefined });
+  writeJson(join(dir, RUN_FILES.config), { ...stored.value, like: undefined, rerun: undefined });
 
   const history = new HistoryWriter(join(dir, RUN_FILES.history));
   const withoutTrials = { hasRegisters: false, writesUntilSnapshot: 1, serving: [], optional: [] };

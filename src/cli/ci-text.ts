@@ -11,12 +11,12 @@ import {
   listSituationLines,
   listUnreached,
 } from "../../checker/run/situations.js";
-import { hasReruns } from "../diagnosis/defects.js";
 import { escapeInvisible } from "../diagnosis/format.js";
 import type { Outline } from "../diagnosis/outline.js";
 import { RUN_FILES } from "../directory/files.js";
 import {
   describeOutline,
+  listExcuses,
   listLogged,
   type TestOutcome,
   type TestResult,
@@ -25,6 +25,7 @@ import { formatDefects, indent, NOT_MEASURED } from "./defects-text.js";
 import { describeNextStep } from "./pages.js";
 import {
   formatAnswers,
+  formatExcuses,
   formatField,
   formatScorecard,
   formatUntested,
@@ -52,9 +53,10 @@ export function formatTestResult(result: TestResult, style: Style, isVerbose = f
 
   const isViolation = outcome === "fail" && verdict === "invalid";
   const isLogShown = !isVerbose && attempt.violations.some(quotesLog);
-  const isUnmeasured = defects.some(({ baseline, command }) => !baseline && hasReruns(command));
+  const isUnmeasured = defects.some(({ baseline, rerun }) => !baseline && rerun !== null);
   const remarks = [
     ...field("logs", ...(isLogShown ? [] : listLogged(attempts))),
+    ...formatExcuses(listExcuses(attempts), style),
     ...field("note", ...(outline?.notes ?? [])),
   ];
   const nextStep = field(

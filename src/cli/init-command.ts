@@ -54,6 +54,7 @@ import { learnReplies, UnacknowledgedWrites } from "../setup/init/learn.js";
 import { measureFailoverOf } from "../setup/init/measure-failover.js";
 import { listHomePaths, shortenPaths } from "../setup/init/paths.js";
 import { listAllQuorums, proposeSweep } from "../setup/init/propose-sweep.js";
+import { describeVariable, referToSecrets } from "../setup/init/variables.js";
 import {
   findNpmSource,
   replaceSuite,
@@ -382,9 +383,10 @@ async function describeOwnStore(dir: string, givenFlags: InitFlags) {
   }
 
   const definition = { ...draft, ...learned };
+  const shareable = referToSecrets(definition, process.env);
   const format = (failover: DatabaseDefinition["failover"]): string =>
     formatOwnSuite(
-      { ...definition, failover },
+      { ...shareable.definition, failover },
       { nodes: countNodes(), slowestMs: survey.slowestMs, open },
     );
   const addFailover = async (signal: AbortSignal): Promise<string | undefined> => {
@@ -400,8 +402,9 @@ async function describeOwnStore(dir: string, givenFlags: InitFlags) {
   return {
     suite: format(definition.failover),
     addFailover: definition.failover === undefined && open === null ? addFailover : null,
-    steps: listOwnSteps({ ...draft, ...learned }),
+    steps: { ...listOwnSteps(definition), secrets: shareable.variables.map(({ name }) => name) },
     next: [
+      ...shareable.variables.map(describeVariable),
       ...(open === null ? [] : [completeOpen]),
       ...listHomePaths(definition, homedir()).map(
         (path) => `before you commit ${SUITE}: replace ${path}, which only this machine has`,

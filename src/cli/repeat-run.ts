@@ -16,23 +16,27 @@ import { escapeInvisible } from "../diagnosis/format.js";
 import { joinTitles } from "../diagnosis/outline.js";
 import { RUN_FILES } from "../directory/files.js";
 import type { SuiteLine } from "../gate/suite-file.js";
-import { decideOutcome, describeFailure } from "../gate/test-result.js";
+import {
+  decideOutcome,
+  describeFailedAttempt,
+  describeSingleAttempt,
+} from "../gate/test-result.js";
 import { requireResourcesOfAll } from "../harness/requirements.js";
-import { formatLikeCommand } from "../harness/run-test.js";
+import { formatRunCommand } from "../harness/run-test.js";
+import { findSeedOfPart, readWantedPart, WHOLE } from "../record/parts.js";
+import { openResultsFile } from "../record/results-file.js";
 import type { Obstacle } from "../rerun/confirm.js";
 import { saveRegressionTest } from "../rerun/regression-test.js";
 import { type EndedReruns, type RerunProgress, rerunDefect } from "../rerun/rerun-defect.js";
 import { hasSameCode, listOwnReruns, looksAlike, shows } from "../rerun/reruns.js";
 import { readSearchFlags } from "../search/flags.js";
-import { findSeedOfPart, readWantedPart, WHOLE } from "../record/parts.js";
-import { openResultsFile } from "../record/results-file.js";
 import { formatDefects } from "./defects-text.js";
 import { exitCodeOf, UsageError } from "./exit.js";
 import { openReport } from "./open-report.js";
 import { ProgressLine } from "./progress-line.js";
 import { describeReruns, formatRoughly } from "./progress-text.js";
 import { handleShutdown } from "./signals.js";
-import { formatField } from "./summary.js";
+import { formatExcuses, formatField } from "./summary.js";
 import { paint, readTerminalStyle } from "./verdict-text.js";
 
 export interface RepeatFlags {
@@ -80,6 +84,7 @@ export async function repeatRun(resolved: ResolvedTest, flags: RepeatFlags): Pro
     file: dir,
     seed,
     options: [],
+    note: print,
     part,
     tests: [{ ...test, resolved }],
   });
@@ -110,9 +115,9 @@ export async function repeatRun(resolved: ResolvedTest, flags: RepeatFlags): Pro
   if (!shutdown.signal.aborted) {
     const because = describeTally(ended);
     const { outcome } = decideOutcome(test, { status, because });
-    const { attempts, ...failure } = describeFailure(because, name, command, null);
-    const attempt = { ...attempts[0]!, outcome, dir: shown[0]?.dir ?? null };
-    results.append({ kind: "result", result: { ...failure, outcome, attempts: [attempt] } });
+    const shownDir = shown[0]?.dir ?? null;
+    const attempt = { ...describeFailedAttempt(because, command, null), outcome, dir: shownDir };
+    results.append({ kind: "result", result: describeSingleAttempt(name, attempt) });
     results.finish();
   }
 
@@ -167,6 +172,8 @@ function formatJson(ended: EndedReruns, regression: string | null): string {
     gone: isFixed(ended) ? [defect.name] : [],
     reruns: tally,
     before: stage === "confirming" ? pick(baseline!, ["hits", "reruns"]) : null,
+    earlierBaseline: ended.earlierBaseline ?? undefined,
+    excuses: ended.excuses,
     because: describeNextStep(ended),
     dir: defects[0]?.dir ?? null,
     command: defect.command,
@@ -201,6 +208,8 @@ function formatResult(ended: EndedReruns, regression: string | null): string {
   const fields = [
     ...field(isShown ? "remains" : absence, hasComparison ? describeTally(ended) : null),
     ...field("left out", isLeftOutShown ? prefix + leftOut.split("\n")[0] : null),
+    ...field("earlier", ended.earlierBaseline),
+    ...formatExcuses(ended.excuses, style),
     ...field("what now", describeNextStep(ended)),
     ...field("keep it", regression && `Add the test in ${regression} to your suite.`),
   ];
@@ -242,7 +251,7 @@ function explainObstacle(obstacle: Obstacle, ended: EndedReruns): string {
     case "shown":
       return explainRemaining(ended);
     case "unchanged":
-      return "This confirms no fix, because earlier reruns have shown the defect, and kvtest sees no change since then. If the change is not in a source file of this folder or in the program that starts a node, change one of those too.";
+      return "The defect has not shown this time, but kvtest sees no change since reruns that have shown it, so this confirms no fix. If the change is not in a file of this folder or in a program that a node runs, change one of those too.";
     case "uncounted":
       return "This confirms no fix, because the reruns that were left out may be those that would have failed.";
     case "unreached": {
@@ -263,7 +272,7 @@ function explainRemaining({ verdict, state, firstHit, target }: EndedReruns): st
   const rerunDir = firstHit?.run?.dir;
   const canMeasureAnew = !isComplete && !hasSameCode(version, state.version) && rerunDir;
   const anew = canMeasureAnew
-    ? ` To measure this code instead, run ${formatLikeCommand(target.resolved)} ${quoteArgument(`${relative(".", rerunDir)}/${state.shape.signature}`)}`
+    ? ` To measure this code instead, run ${formatRunCommand(target.resolved)} --like ${quoteArgument(`${relative(".", rerunDir)}/${state.shape.signature}`)}`
     : "";
   return `This is no fix. The next attempt is compared with the same baseline.${anew}`;
 }

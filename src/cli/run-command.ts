@@ -13,12 +13,12 @@ import { quoteArgument } from "../core/quote-argument.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import { HIDDEN } from "../core/secrets.js";
 import { chooseCommand, type TestSpec } from "../core/test-spec.js";
-import { hasReruns, listDefects } from "../diagnosis/defects.js";
+import { listDefects } from "../diagnosis/defects.js";
 import { describeSubject } from "../diagnosis/describe.js";
 import { SIGNATURE_FORM } from "../diagnosis/signature.js";
 import { RUN_FILES } from "../directory/archive.js";
 import { readVerdict } from "../directory/run-directory.js";
-import { formatLikeCommand } from "../harness/run-test.js";
+import { formatRunCommand } from "../harness/run-test.js";
 import { type RunResult, runTest } from "../library/run.js";
 import type { GivenOptions } from "../option.js";
 import type { FinishedRun } from "../run/result.js";
@@ -206,7 +206,7 @@ async function runOnce(flags: Flags, args: readonly string[]): Promise<number> {
     const command =
       like === undefined
         ? repeatCommand(args, test.seed)
-        : `${formatLikeCommand(resolved)} ${quoteArgument(like)}`;
+        : `${formatRunCommand(resolved)} --like ${quoteArgument(like)}`;
     const result = await runTest(resolved, {
       out,
       command,
@@ -255,7 +255,7 @@ function formatResult(result: FinishedRun, { verbose: isVerbose, failFast }: Fla
       ? ["The run was interrupted, but it had already found a violation.", ""]
       : [];
   if (isInvalid && !isVerbose && result.violations.length > 0) {
-    const advice = failFast && hasReruns(command) ? [NOT_MEASURED] : [];
+    const advice = failFast && config.rerun !== undefined ? [NOT_MEASURED] : [];
     const failure = formatFailedRun(result, style, formatField("what now", advice, style));
     return [...interruption, failure, ""].join("\n");
   }

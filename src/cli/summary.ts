@@ -4,8 +4,9 @@
  */
 
 import { formatCount, formatList, wrap } from "../../checker/base/text.js";
-import { findDetails, hasAllowedExits } from "../../checker/checks.js";
+import { findDetails } from "../../checker/checks.js";
 import type { Untested } from "../../checker/run/completion.js";
+import { describeExcuse, type Excuse } from "../../checker/run/excuses.js";
 import {
   describeLag,
   describeUnsent,
@@ -55,6 +56,7 @@ export function formatFailedRun(
   const shared = [
     ...indent([...formatBriefTable(table), ...wrap(formatAnswers(scorecard), columns)]),
     ...formatField("logs", [isLogShown ? "" : (describeLogged(verdict) ?? "")], style),
+    ...formatExcuses(verdict.excuses, style),
     ...formatField("note", notes, style),
     ...more,
   ];
@@ -91,7 +93,6 @@ export function formatSummary(run: Diagnosed, style: Style, isVerbose = false): 
   const isLogShown = violations.some(({ violation }) => quotesLog(violation));
   const logged = field("logs", isLogShown ? "" : (describeLogged(verdict) ?? ""));
   const headline = `${paint(style, status, status.toUpperCase())}  ${escapeInvisible(subject === null ? title : `${subject}: ${title}`)}`;
-  const exits = isValid ? verdicts.find(hasAllowedExits)?.because : undefined;
   const opening = reached?.totals === undefined ? "" : "the nodes had ";
   const situationTotal = reached === null ? "" : opening + describeReached(reached);
   const situations = listSituationLines(reached).slice(1);
@@ -120,7 +121,7 @@ export function formatSummary(run: Diagnosed, style: Style, isVerbose = false): 
     ...field("seen in", isInvalid || isVerbose ? "" : listFailedTrials(table)),
     ...field("what now", ...describeNextStep(nextStep)),
     ...field("expected", isExpectationPlain ? "" : expected.join(", ")),
-    ...field("allowed", exits ?? ""),
+    ...formatExcuses(verdict.excuses, style),
     ...logged,
     ...field("note", ...notes),
     ...field("settings", isBrief ? "" : (config?.database.description.join("; ") ?? "")),
@@ -145,6 +146,12 @@ export const quotesLog = ({ checker }: Violation): boolean =>
 /** The answers on one line, such as `linearizable no · stale reads 1 · lost writes none`. */
 export const formatAnswers = (scorecard: Scorecard): string =>
   scorecard.map(({ name, answer }) => `${escapeInvisible(name)} ${answer}`).join(" · ");
+
+/** Each reason for which something did not count gets its own lines, however brief the output is. */
+export const formatExcuses = (
+  excuses: readonly Excuse[] | undefined,
+  style: Style,
+): readonly string[] => formatField("excused", (excuses ?? []).map(describeExcuse), style);
 
 /** What was not tested gets two lines, or with `isVerbose` as many as it needs. */
 export function formatUntested(

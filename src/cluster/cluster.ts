@@ -264,7 +264,10 @@ export class Cluster implements TestCluster {
   }
 
   watchExits(onExit: (exit: NodeExit) => void): () => void {
-    for (const node of this.#all) node.onUnexpectedExit = onExit;
+    for (const node of this.#all) {
+      node.onUnexpectedExit = onExit;
+      for (const exit of node.unreportedExits.splice(0)) onExit(exit);
+    }
     return () => {
       for (const node of this.#all) node.onUnexpectedExit = null;
     };

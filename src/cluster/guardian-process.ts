@@ -7,7 +7,9 @@ import { createInterface } from "node:readline";
 import { NodeProcesses } from "../../nemesis/host/node-processes.js";
 import { listGroupProcesses } from "../../nemesis/host/processes.js";
 import { killProcesses } from "../../nemesis/host/signal.js";
+import { addKnownSecrets } from "../core/secrets.js";
 import type { GuardianMessage, Watched } from "./guardian.js";
+import { hideSecretsInLogs } from "./log-secrets.js";
 import { removeKeysOfRun } from "./private-keys.js";
 
 const [place, hostDir = ""] = process.argv.slice(4);
@@ -16,7 +18,8 @@ const watchedByPid = new Map<number, Watched>();
 for await (const line of createInterface({ input: process.stdin })) {
   const message = parseMessage(line);
   if (message === null) continue;
-  if ("dir" in message) {
+  if ("secrets" in message) addKnownSecrets(message.secrets);
+  else if ("dir" in message) {
     if (message.isWatched) localDirs.add(message.dir);
     else localDirs.delete(message.dir);
   } else if (message.watched === null) watchedByPid.delete(message.pid);
@@ -25,7 +28,10 @@ for await (const line of createInterface({ input: process.stdin })) {
 
 // The input has closed, so kvtest has ended or is done with its nodes.
 await Promise.allSettled([...watchedByPid.values()].map(killWatched));
-for (const dir of localDirs) removeKeysOfRun(dir);
+for (const dir of localDirs) {
+  removeKeysOfRun(dir);
+  hideSecretsInLogs(dir);
+}
 if (place === "remote") {
   const { cleanUpHostDirectory } = await import("./host-directory.js");
   await cleanUpHostDirectory(hostDir);

@@ -10,6 +10,7 @@ import type { ResultPromise } from "execa";
 import type { NodeIdentity } from "../../nemesis/host/node-processes.js";
 import { packageFile } from "../../nemesis/host/package-file.js";
 import { startDetached } from "../../nemesis/host/run-program.js";
+import { type KnownSecrets, listKnownSecrets } from "../core/secrets.js";
 
 /** Everything that runs for a node, or a process group. */
 export type Watched = NodeIdentity | { readonly group: number };
@@ -20,14 +21,17 @@ export type Watched = NodeIdentity | { readonly group: number };
  */
 export type GuardianMessage =
   | { readonly pid: number; readonly watched: Watched | null }
-  | { readonly dir: string; readonly isWatched: boolean };
+  | { readonly dir: string; readonly isWatched: boolean }
+  | { readonly secrets: KnownSecrets };
 
 export class Guardian {
   readonly #process: ResultPromise;
+  /** The secrets that the guardian knows, as JSON. */
+  #secrets = "";
 
   /**
    * `label` appears in the process list, to identify the run. `host.dir` has the files of the nodes.
-   * In the end the guardian removes their private keys, or on a remote host the whole directory.
+   * In the end the guardian removes their private keys and the secrets in their logs, or on a remote host the whole directory.
    */
   constructor(label: string, host?: { readonly dir: string; readonly isRemote: boolean }) {
     const args = [packageFile("dist/src/cluster/guardian-process.js"), "kvtest-guardian", label];
@@ -40,6 +44,11 @@ export class Guardian {
   /** Watches the node whose first process is `pid`. Call this again when more is known about it. */
   watch(pid: number, watched: Watched): void {
     this.#send({ pid, watched });
+
+    // The node may log them, and kvtest may be killed before it has hidden them.
+    const secrets = listKnownSecrets();
+    if (JSON.stringify(secrets) !== this.#secrets) this.#send({ secrets });
+    this.#secrets = JSON.stringify(secrets);
   }
 
   /**

@@ -283,8 +283,8 @@ export const commonToNodes = {
   /** Default "tcp". */
   ready: readyCheck.exactOptional(),
   /**
-   * Restart a node that exits, as a supervisor would. Without `mayExit`, every exit is then
-   * allowed. Default: false.
+   * Restart a node that exits, as a supervisor would. The exit still fails the test, unless
+   * `mayExit` allows it. Default: false.
    */
   restart: z.boolean().exactOptional(),
 };

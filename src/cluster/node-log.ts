@@ -58,7 +58,7 @@ export function readExitLog(
     lines: found.lines.map(prepareLine),
   };
 
-  // An excuse such as a full disk is looked for in `log`, so that has the error too.
+  // Whoever reads the end of the log should find the error too.
   const end = lines.slice(-EXIT_LINES).map(prepareLine);
   const isErrorCut =
     lines.length > EXIT_LINES && cause.kind !== "new" && !end.includes(cause.lines[0]!);

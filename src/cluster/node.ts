@@ -7,6 +7,7 @@ import { statSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { errorMessage } from "../../checker/base/text.js";
 import { reportsFailure } from "../../checker/run/error-reports.js";
+import { readCause } from "../../checker/run/exit-cause.js";
 import type { NodeExit } from "../../checker/run/run-record.js";
 import type { ProcessState, ProcessTarget } from "../../nemesis/host/process-group.js";
 import type { Address } from "../core/endpoint.js";
@@ -91,11 +92,22 @@ class EarlyExit extends NodeStartError {
 
   constructor(message: string, status: ExitStatus, exit: NodeExit) {
     super(message);
-    const hasCrashed = CRASH_SIGNALS.includes(status.signal ?? "") || exit.log.some(reportsFailure);
+    const hasCrashed =
+      CRASH_SIGNALS.includes(status.signal ?? "") ||
+      exit.log.some(reportsFailure) ||
+      readCause(exit).kind === "fatal";
     if (hasCrashed) this.suspicion = { exit };
     this.status = status;
   }
 }
+
+type Allowance = Pick<NodeExit, "allowed" | "excuse">;
+
+/** A supervisor starts a node again and again until those that it needs are up. */
+const AT_FIRST_START: Allowance = {
+  allowed: "its cluster was still starting",
+  excuse: "first-start",
+};
 
 export class ClusterNode {
   readonly name: string;
@@ -129,6 +141,8 @@ export class ClusterNode {
   readonly #allowances = new Map<string, number>();
   /** Called when the node ends although kvtest did not stop it, or does not become ready. */
   onUnexpectedExit: ((exit: NodeExit) => void) | null = null;
+  /** The exits that a restart has followed while `onUnexpectedExit` was not set. */
+  readonly unreportedExits: NodeExit[] = [];
   /**
    * A start is not given up before this time of `performance.now()`, even if it exceeds the limit
    * of the program.
@@ -285,30 +299,35 @@ export class ClusterNode {
     return statSync(this.#options.logFile, { throwIfNoEntry: false })?.size ?? 0;
   }
 
-  #report(state: NodeExit["state"], status: string, allowed: string | null): void {
+  #report(state: NodeExit["state"], status: string, allowance: Allowance): void {
     const start = state === "running" ? [{ from: this.#logFrom, to: this.#logAtProbe }] : [];
     const logged = readExitLog(this.#options.logFile, this.#logFrom, [
       ...this.#healthyLog,
       ...start,
     ]);
-    this.onUnexpectedExit?.({ node: this.name, state, status, ...logged, allowed });
+    const exit = { node: this.name, state, status, ...logged, ...allowance };
+    if (this.onUnexpectedExit !== null) this.onUnexpectedExit(exit);
+    else if (this.definition.restart === true) {
+      // Nobody else would ever notice, because the node comes back.
+      this.unreportedExits.push(this.#isSetUp ? exit : { ...exit, ...AT_FIRST_START });
+    }
   }
 
   /**
-   * Returns the reason why an exit is allowed, or null. `status` is null if the node did not exit,
-   * but did not become ready either.
+   * Says why an exit is allowed, if it is. `status` is null if the node did not exit, but did not become
+   * ready either. That a node is restarted allows nothing.
    */
-  #findAllowance(status: ExitStatus | null, log: readonly string[]): string | null {
+  #findAllowance(status: ExitStatus | null, log: readonly string[]): Allowance {
     const [byFault] =
       [...this.#allowances].find(([, untilMs]) => performance.now() < untilMs) ?? [];
-    if (byFault !== undefined || status === null) return byFault ?? null;
+    if (byFault !== undefined) return { allowed: byFault, excuse: "harmed-node" };
 
-    const { mayExit, restart = false } = this.definition;
-    if (mayExit === undefined) return restart ? "its definition asks for restarts" : null;
+    const { mayExit } = this.definition;
+    if (status === null || mayExit === undefined) return { allowed: null };
     const { codes, log: text } = mayExit;
     const hasCode = codes === undefined || (status.code !== null && codes.includes(status.code));
     const hasText = text === undefined || log.some((line) => line.includes(text));
-    return hasCode && hasText ? "its definition allows that" : null;
+    return { allowed: hasCode && hasText ? "its definition allows that" : null };
   }
 
   async #restartLater(): Promise<void> {
@@ -424,7 +443,7 @@ export class ClusterNode {
         state: "first-start",
         status: describeStatus(status!),
         ...logged,
-        allowed: this.#findAllowance(status, logged.log),
+        ...this.#findAllowance(status, logged.log),
       });
     });
 

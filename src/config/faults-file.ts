@@ -2,6 +2,7 @@
 
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
+import { range } from "es-toolkit";
 import { isObject, parseJson } from "../../checker/base/json.js";
 import { DRAWN_KINDS } from "../../nemesis/schedule/draw-faults.js";
 import { readSchedule } from "../../nemesis/schedule/read-schedule.js";
@@ -12,9 +13,11 @@ import { parseTrials } from "../directory/config-file.js";
 import { isDirectory } from "../directory/files.js";
 import { readTrials } from "../directory/run-directory.js";
 import type { PlanInput } from "../plan/cast.js";
+import { repeatWalk } from "../plan/repeat-walk.js";
 import { buildWalk } from "../plan/walk.js";
 import { parseWalk } from "../plan/walk-text.js";
 import { createNumbering, wrapSchedule } from "../plan/written-plan.js";
+import { upgradeWalk } from "../upgrade/walk.js";
 
 /** Whether the value of `--faults` is the schedule itself, such as "at 2s kill leader for 1s". */
 const isStatement = (faults: string): boolean => /^at\s/i.test(faults) || isWalkText(faults);
@@ -61,10 +64,13 @@ export function readWrittenTrials(
 }
 
 function planWalk(text: string, input: PlanInput): ParseResult<readonly Trial[]> {
-  const walk = parseWalk(text.split(/[;\n]/), input.test.nodes);
-  return walk.ok
-    ? { ok: true, value: [createNumbering()(buildWalk(input, walk.value))] }
-    : { ok: false, problems: walk.problems.map((problem) => `--faults: ${problem}`) };
+  const { lines, turns } = upgradeWalk(text.split(/[;\n]/), input.test.nodes);
+  const walk = parseWalk(lines, input.test.nodes);
+  if (!walk.ok) return { ok: false, problems: walk.problems.map((one) => `--faults: ${one}`) };
+
+  const first = buildWalk(input, walk.value);
+  const others = range(1, turns).map((turn) => repeatWalk(first, input, { turn }));
+  return { ok: true, value: [first, ...others].map(createNumbering()) };
 }
 
 /** `--faults partition` is an easy mistake for `--nemesis partition`, so it gets a hint. */

@@ -36,6 +36,7 @@ export function readRecordedTest(dir: string): ParseResult<Recording> {
     startedAt: _s,
     command: _c,
     like: _l,
+    rerun: _r,
     suite,
     ...test
   } = config.value;

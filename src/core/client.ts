@@ -1,6 +1,7 @@
 /** The interface between the interpreter of a test and the clients that execute its operations. */
 
 import type { Json } from "../../checker/history/event.js";
+import type { ExcuseReason } from "../../checker/run/excuses.js";
 import type { Invocation } from "../workload/generator.js";
 
 /** The outcome of an operation. It becomes the completion event in the history. */
@@ -14,6 +15,8 @@ export interface Completion {
   readonly siblings?: readonly Json[];
   /** The value is null only because a user's client returned nothing. */
   readonly hasNoResult?: true;
+  /** Set if the database has answered, and `error` stands in place of that answer. */
+  readonly excuse?: ExcuseReason;
 }
 
 /**

@@ -43,3 +43,9 @@ function handle(error: unknown, event: "uncaughtException" | "unhandledRejection
   // Without another listener, Node.js would have ended the process.
   if (process.listenerCount(event) === 1) throw error;
 }
+
+/**
+ * Ignores what a function of a definition throws later, in a callback. Such an error only means
+ * that the function does not answer, and its callers have timeouts for that.
+ */
+export const ignoreLaterErrors = (): void => undefined;

@@ -155,6 +155,22 @@ function compile(): NonNullable<typeof compiled> {
   };
 }
 
+/** What another process needs in order to hide the same: the values, and the names that were declared. */
+export interface KnownSecrets {
+  readonly values: readonly string[];
+  readonly names: readonly string[];
+}
+
+export const listKnownSecrets = (): KnownSecrets => ({
+  values: [...secrets.keys()].filter((value) => hideValues(value) !== value),
+  names: [...declared],
+});
+
+export function addKnownSecrets({ values, names }: KnownSecrets): void {
+  for (const value of values) addSecrets({ secret: value }, "named");
+  declareSecrets(names);
+}
+
 /** Hides the private keys in PEM format, and nothing else. */
 export const hidePrivateKeys = (text: string): string => text.replace(PRIVATE_KEY, `$1${HIDDEN}`);
 
@@ -238,7 +254,7 @@ export function hideInCommand(command: string): string {
 /** Hides the secrets in what the user has typed: the commands and settings within plain data. */
 export const hideInOptions = <T>(data: T): T =>
   replaceTexts(data, (text, field) => {
-    if (field === "command") return hideInCommand(text);
+    if (field === "command" || field === "start") return hideInCommand(text);
     const isSetting = field.startsWith("set ");
     if (isSetting && isSecretName(field.slice("set ".length))) return HIDDEN;
     return isSetting || field === "via" || field === "hosts"

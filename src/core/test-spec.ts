@@ -17,6 +17,7 @@ import type { FaultParams, Values } from "../../nemesis/schedule/fault-params.js
 import { PARTITION_PATTERNS } from "../../nemesis/schedule/grudge.js";
 import { CLIENTS, NODE_NAME, nameClient } from "../../nemesis/system.js";
 import { parseExpectation } from "./expectation.js";
+import { FORMAT } from "./format.js";
 import { NETWORKS } from "./network.js";
 import { DAY_MS } from "./trial.js";
 
@@ -302,8 +303,19 @@ const suiteTest = z.strictObject({
 
 export type SuiteTestReference = Readonly<z.output<typeof suiteTest>>;
 
+export const rerunCommand = z.strictObject({
+  /** The line up to its `--like`, such as `npx kvtest run --db store.yaml`. */
+  start: command,
+  /** The argument of `--like`: the directory of a run, and perhaps the name of one of its defects. */
+  like: text,
+});
+
+/** The parts of a command line that reruns a defect. */
+export interface RerunCommand extends Readonly<z.output<typeof rerunCommand>> {}
+
 const runFields = {
-  format: z.literal(2),
+  /** The format of the run directory. */
+  format: z.literal(FORMAT),
   /** Name of the run directory. */
   id: fileName,
   /** The version of kvtest that wrote it. */
@@ -318,6 +330,8 @@ const runFields = {
    * the command line cannot start its database.
    */
   like: command.exactOptional(),
+  /** The parts of that line. */
+  rerun: rerunCommand.exactOptional(),
   /** The test of a suite that this run belongs to, if any. */
   suite: suiteTest.exactOptional(),
 };

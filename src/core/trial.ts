@@ -424,6 +424,23 @@ export interface ServiceWithout {
   readonly blocked: "read" | "write" | null;
 }
 
+/**
+ * How a trial has ended. After the first three, its data was read back.
+ *
+ * - whole: it has run all its steps.
+ * - late: so it has, but its cluster was parked for a while.
+ * - stalled: a wait for writes or probes was in vain, so it has left out the steps after that.
+ * - no-takeover: it needed a takeover and got none, although its cluster has had one and the machine was not busy.
+ * - cut: its time limit, a failure or a stop has ended it.
+ * - waiting: likewise, after its cluster was parked.
+ */
+export const TRIAL_ENDS = ["whole", "late", "stalled", "no-takeover", "cut", "waiting"] as const;
+export type TrialEnd = (typeof TRIAL_ENDS)[number];
+
+/** Whether the trial got to its read-back, and so could have shown a loss. */
+export const isReadBack = (end: TrialEnd): boolean =>
+  end === "whole" || end === "late" || end === "stalled";
+
 /** What a cluster of a search says about the trial that it has run and read back. */
 export interface TrialReport {
   /** What the faults that took effect did, as `listEffects` names it. */
@@ -436,12 +453,7 @@ export interface TrialReport {
   readonly services?: readonly ServiceWithout[];
   /** Of a trial that was written down: the situations that it went through, or that are ruled out. */
   readonly situations?: readonly string[];
-  /** Set if a wait for writes or probes was in vain. */
-  readonly hasStalled?: true;
-  /** Set if it needed a takeover and got none, although its cluster has had one and the machine was not busy. */
-  readonly lostFailover?: true;
-  /** Whether the trial ran to its end, and was read back. */
-  readonly isWhole: boolean;
+  readonly end: TrialEnd;
   /** Whether the cluster takes no further trial, because it is broken or has done what it can. */
   readonly isLast: boolean;
 }

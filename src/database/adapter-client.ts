@@ -11,6 +11,7 @@ import { isReadOnlyTxn, type MicroOp } from "../../checker/base/micro-op.js";
 import { errorMessage } from "../../checker/base/text.js";
 import type { Json } from "../../checker/history/event.js";
 import { completionTypeOf, type ErrorName } from "../../checker/history/outcome.js";
+import type { ExcuseReason } from "../../checker/run/excuses.js";
 import { effectsOf } from "../../checker/run/tested.js";
 import { REAL_TIME, type Time } from "../../nemesis/time.js";
 import { sleep } from "../../nemesis/timeout.js";
@@ -31,8 +32,10 @@ import {
   type LogEntry,
   type OperationOptions,
 } from "./database-client.js";
+import { ExcusedReply } from "./excused-reply.js";
 import type { HeldLocks } from "./held-locks.js";
 import { UnreadSiblings } from "./templates/siblings.js";
+import { isSuccess, ReplyTooLarge } from "./templates/template.js";
 
 export interface AdapterClientOptions {
   /** The only node that this client sends operations to. */
@@ -201,7 +204,8 @@ export class AdapterClient implements Client {
 
       const value = result ?? null;
       if (isNestedTooDeeply(value)) {
-        throw new Error(`the answer is nested more than ${NESTING_MAX} levels deep`);
+        const problem = `the answer is nested more than ${NESTING_MAX} levels deep`;
+        throw new ExcusedReply("unreadable-reply", problem);
       }
       const isForeign = this.#options.isOwn !== true;
       if (isForeign || operations !== undefined) checkResult(op.f, result, isRead);
@@ -246,6 +250,7 @@ export class AdapterClient implements Client {
         value: op.value,
         node: home,
         error: describeError(error),
+        excuse: findExcuse(error),
       };
     } finally {
       cancelTimeout();
@@ -637,6 +642,11 @@ const isPair = (value: Json): value is readonly [Json, Json] =>
 export function describeError(error: unknown): string {
   const message = hideSecrets(errorMessage(error).slice(0, SEARCHED_LENGTH_MAX));
   return `${toErrorName(error)}: ${message.slice(0, ERROR_LENGTH_MAX)}`;
+}
+
+function findExcuse(error: unknown): ExcuseReason | undefined {
+  if (error instanceof ExcusedReply) return error.excuse;
+  return error instanceof ReplyTooLarge && isSuccess(error.status) ? "unreadable-reply" : undefined;
 }
 
 function toErrorName(error: unknown): ErrorName {

@@ -15,13 +15,14 @@ import type { NodeAction } from "../cluster/launch.js";
 import { NodeStartError } from "../cluster/node.js";
 import type { NodeFiles } from "../cluster/node-files.js";
 import type { Endpoint } from "../core/endpoint.js";
-import { runForeignCode } from "../core/foreign-code.js";
+import { ignoreLaterErrors, runForeignCode } from "../core/foreign-code.js";
 import { hideSecrets } from "../core/secrets.js";
 import type { TestCluster } from "../core/test-cluster.js";
 import { toMilliseconds } from "../option.js";
 import { createActions } from "./actions.js";
 import { type DatabaseDefinition, fillTemplate, type NamedAddress } from "./definition.js";
-import { answersTrue, explainNotReady, ignoreLaterErrors, isReady } from "./definition-program.js";
+import { answersTrue, explainNotReady, isReady } from "./definition-program.js";
+import { createLeaderSearch } from "./leader-request.js";
 
 const READY_TIMEOUT_MS = 3_000;
 const STATE_TIMEOUT_MS = 500;
@@ -50,8 +51,8 @@ export class AttachedCluster implements TestCluster {
 
     const { leader } = database;
     if (leader === undefined) return;
-    const findLeader = async () => (typeof leader === "string" ? leader : leader(nodes));
-    this.system = { ...this.system, leader: () => runForeignCode(ignoreLaterErrors, findLeader) };
+    const findLeader = createLeaderSearch(leader, database.tls);
+    this.system = { ...this.system, leader: () => findLeader(nodes) };
   }
 
   /**

@@ -16,13 +16,14 @@ import { describePlacement } from "../cluster/cluster.js";
 import { ProgramError, readVersion } from "../cluster/installed-program.js";
 import { READ_ONLY } from "../cluster/node-files.js";
 import { listMissing } from "../cluster/packages.js";
-import type {
-  Choices,
-  ClusterClients,
-  ConfiguredDatabase,
-  Database,
-  StartContext,
-  StartedDatabase,
+import {
+  type Choices,
+  type ClusterClients,
+  type ConfiguredDatabase,
+  type Database,
+  FAILOVER_MS,
+  type StartContext,
+  type StartedDatabase,
 } from "../core/database.js";
 import { Encoding } from "../core/encoding.js";
 import { type Guarantees, guaranteeAll } from "../core/guarantees.js";
@@ -56,13 +57,15 @@ import {
   hasOwnClient,
   listOperations,
 } from "./definition.js";
+import { learnFollowerReplies } from "./follower-replies.js";
 import { HeldLocks } from "./held-locks.js";
+import { askIfLeader } from "./leader-request.js";
 import { ClientProcesses } from "./program-client.js";
 import { ProgramPools } from "./program-pool.js";
 import { findEndpoint, listEndpoints, type ReachableCluster } from "./reachable-cluster.js";
 import { confirmRefusals } from "./refusals.js";
 import { ReplyForms } from "./reply-forms.js";
-import { forgetUnaddressedNodes, routeClients } from "./routing.js";
+import { forgetUnaddressedNodes, routeClients, sendProbe } from "./routing.js";
 import { checkDefinition } from "./smoke-test/check-definition.js";
 import type { TriedEdgeCases } from "./smoke-test/survey.js";
 import { openFiles, startExternalCluster } from "./start-cluster.js";
@@ -382,12 +385,42 @@ export async function connectClients(
     knownReaders: hasEdgeCases ? survey?.describeReaders(test.timeoutMs) : undefined,
     endedServices: hasEdgeCases ? survey?.listEndedServices(test.timeoutMs) : undefined,
   };
+  const unredirected = describeClients(
+    context,
+    cluster,
+    { definition, cwd, encoding, forms },
+    false,
+  );
+  const { leader, failover } = definition;
+  if (
+    definition.clientNodes === "leader" &&
+    survey !== null &&
+    typeof leader !== "object" &&
+    typeof leader !== "string"
+  ) {
+    const statedMs =
+      failover === undefined || failover === "never" ? FAILOVER_MS : toMilliseconds(failover);
+    await learnFollowerReplies({
+      cluster,
+      nodes: direct.homes,
+      probe: (f, node) => sendProbe(unredirected, definition, f, node),
+      forms,
+      failoverMs:
+        context.needs.kinds.includes("partition") && failover !== "never" ? statedMs : null,
+      signal: context.signal ?? new AbortController().signal,
+    });
+  }
   const routed = routeClients(direct, {
     definition,
     test,
     writers: survey?.writers ?? [],
     time,
-    openAt: describeClients(context, cluster, { definition, cwd, encoding, forms }, false).open,
+    forms,
+    openAt: unredirected.open,
+    claimsLead:
+      typeof leader === "object"
+        ? (node) => askIfLeader(leader, cluster.endpointOf(node), definition.tls)
+        : undefined,
     findLeader: async () =>
       typeof definition.leader === "string"
         ? definition.leader
@@ -401,6 +434,7 @@ export async function connectClients(
     untested = [],
     refusalAdvice,
   } = await confirmRefusals(addressed, chosen, context);
+  forms.isLearningWrites = false;
   const unread = clients.serving === "unaddressed" ? [UNREAD_NODES] : [];
   const data = {
     ...unusual,

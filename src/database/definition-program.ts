@@ -22,7 +22,7 @@ import type { NodeFiles } from "../cluster/node-files.js";
 import type { NodeProgram, RunningNode } from "../cluster/node-program.js";
 import { OWN_PREFIX } from "../core/client.js";
 import type { Address, Endpoint } from "../core/endpoint.js";
-import { runForeignCode, runOwnCode } from "../core/foreign-code.js";
+import { ignoreLaterErrors, runForeignCode, runOwnCode } from "../core/foreign-code.js";
 import type { Log } from "../core/log.js";
 import { addSecrets, hideSecrets } from "../core/secrets.js";
 import { toMilliseconds } from "../option.js";
@@ -35,6 +35,7 @@ import {
   type Membership,
   type NamedAddress,
 } from "./definition.js";
+import { createLeaderSearch } from "./leader-request.js";
 import { describePrevious } from "./node-definitions.js";
 import { compileProbes } from "./templates/probe.js";
 import { findTemplates } from "./templates/protocols.js";
@@ -265,7 +266,7 @@ async function isJoinable(store: Store, at: Endpoint): Promise<boolean> {
   return acceptsWrite(store, at);
 }
 
-/** The definition names the leader, has a function that finds it, or leaves that to writes. */
+/** The definition names the leader, has a function or a request that finds it, or leaves that to writes. */
 function chooseLeaderSearch(
   store: Store,
   addresses: ExternalProgramOptions["addresses"],
@@ -274,8 +275,8 @@ function chooseLeaderSearch(
   if (leader === undefined) {
     return isLeaderFoundByWrites(store.database) ? (nodes) => findWriter(store, nodes) : null;
   }
-  if (typeof leader === "string") return async () => leader;
-  return async () => runForeignCode(ignoreLaterErrors, () => leader(addresses()));
+  const findLeader = createLeaderSearch(leader, store.database.tls);
+  return () => findLeader(addresses());
 }
 
 /** A definition with request templates, and its folder. */
@@ -342,12 +343,6 @@ async function retry<T>(what: string, request: () => Promise<T | null>): Promise
   if (answer === null) throw new Error(`${what}: ${problem}`);
   return answer;
 }
-
-/**
- * Ignores what a function of a definition throws later, in a callback. Such an error only means
- * that the function does not answer, and its callers have timeouts for that.
- */
-export const ignoreLaterErrors = (): void => undefined;
 
 type SecuredAddress = Address & { readonly tls?: TlsSettings };
 

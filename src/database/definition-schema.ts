@@ -22,6 +22,7 @@ import { type DescribeField, type Duration, describeByPath, toMilliseconds } fro
 import { WORKLOADS } from "../workload/presets.js";
 import { actionsSchema, repairCheck } from "./actions.js";
 import type { ClientWith } from "./database-client.js";
+import { leaderRequest } from "./leader-request.js";
 import { type ClientProgram, clientProgram } from "./program-client.js";
 import {
   findTemplates,
@@ -209,12 +210,17 @@ const definitionFields = {
   ...templateFields,
   /**
    * Returns the name of the current leader, so that faults can target it. If the leader is fixed,
-   * give its name instead of a function.
+   * give its name instead of a function. Or give a request that each node answers about itself, such
+   * as { path: /status, ok: [{ /state: leader }] }. Only that shows a deposed leader for certain.
    */
   leader: z
     .union(
-      [z.string(), code<(nodes: readonly NamedAddress[]) => Promise<string | null>>()],
-      "expected the name of a node, or a function",
+      [
+        z.string(),
+        code<(nodes: readonly NamedAddress[]) => Promise<string | null>>(),
+        leaderRequest,
+      ],
+      "expected the name of a node, a request such as { path: /status, ok: [{ /state: leader }] }, or a function",
     )
     .exactOptional(),
   /** Changes the members, for the fault `remove`. A change is retried until `list` shows it. */

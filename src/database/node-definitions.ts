@@ -31,7 +31,8 @@ import { listActionSteps } from "./actions.js";
 import { addressTo, toLaunchTemplate } from "./after-start.js";
 import { translateCompose } from "./compose/compose.js";
 import type { DatabaseDefinition } from "./definition.js";
-import { listQuorums, setQuorums } from "./quorums.js";
+import { fillVariables, listNamedSecrets, listOtherRequests } from "./definition-secrets.js";
+import { listQuorums, reviewQuorumSettings, setQuorums } from "./quorums.js";
 import type { HttpRequest } from "./templates/http.js";
 import { findTemplates } from "./templates/protocols.js";
 import { OPERATIONS } from "./templates/template.js";
@@ -65,7 +66,14 @@ export function expandDefinition(
   givenSettings: Variables,
   cwd: string,
 ): ParseResult<ExpandedDefinition> {
-  const { settings: declared = {}, compose, ...otherFields } = written;
+  // The nodes may read .env themselves.
+  const dotEnv = resolve(cwd, ".env");
+  const ofFile = isOpen(dotEnv) && !isFolder(dotEnv) ? parseEnv(readInput(dotEnv)) : {};
+  addSecrets(ofFile, "any");
+  const withVariables = fillVariables(written, { ...ofFile, ...process.env });
+  if (!withVariables.ok) return withVariables;
+
+  const { settings: declared = {}, compose, ...otherFields } = withVariables.value;
   const settings = {
     ...mapValues(declared, String),
     ...givenSettings,
@@ -73,9 +81,6 @@ export function expandDefinition(
 
   declareSecrets(written.secrets ?? []);
   for (const values of [settings, process.env]) addSecrets(values, "named");
-  // The nodes may read .env themselves.
-  const dotEnv = resolve(cwd, ".env");
-  if (isOpen(dotEnv) && !isFolder(dotEnv)) addSecrets(parseEnv(readInput(dotEnv)), "any");
 
   // Fill the placeholders of settings, and note which settings that uses.
   const used = new Set<string>();
@@ -99,6 +104,8 @@ export function expandDefinition(
   // A setting that fills no placeholder may name a quorum, as W does in "W":2.
   const quorums = listQuorums(withNodes).map(({ name }) => name);
   const ofQuorums = pickBy(settings, (_, name) => !used.has(name) && quorums.includes(name));
+  const reviewed = reviewQuorumSettings(withNodes, ofQuorums);
+  if (reviewed.problems.length > 0) return { ok: false, problems: reviewed.problems };
   const definition = setQuorums(withNodes, ofQuorums);
 
   const tls = definition.tls && loadTls(definition.tls, cwd);
@@ -131,13 +138,20 @@ export function expandDefinition(
       ? "; a name in capitals sets an environment variable of the nodes"
       : "";
   const undeclared = unused.flatMap(([name]) => (known.includes(name) ? [] : name));
+  const isMisspelt = (name: string): boolean =>
+    known.some((other) => other.toLowerCase() === name.toLowerCase());
   const problems = undeclared
-    .filter((name) => definition.attach !== undefined || !/^[A-Z][A-Z\d_]*$/.test(name))
+    .filter(
+      (name) =>
+        definition.attach !== undefined || isMisspelt(name) || !/^[A-Z][A-Z\d_]*$/.test(name),
+    )
     .map((name) =>
       invalidValue(
         "--set",
         `${name}=${settings[name]}`,
-        `${expected}; to add one, list it under "settings" and write {${name}} where its value belongs${orVariable}`,
+        isMisspelt(name)
+          ? `${expected}, in just that spelling`
+          : `${expected}; to add one, list it under "settings" and write {${name}} where its value belongs${orVariable}`,
       ),
     );
   if (problems.length > 0) return { ok: false, problems };
@@ -145,6 +159,7 @@ export function expandDefinition(
   const others = known.length === 0 ? "" : ` (it has ${known.join(", ")})`;
   const allNotes = [
     ...notes,
+    ...reviewed.notes,
     ...undeclared.map(
       (name) =>
         `${name} is not in the definition${others}: all nodes get this variable, but may not read it`,
@@ -218,6 +233,9 @@ function registerSecrets(
   for (const texts of [...environments, ...builds, client]) {
     addSecrets(Object.fromEntries(Object.entries(texts ?? {}).filter(isLiteral)));
   }
+  for (const { name, value } of listNamedSecrets(definition)) {
+    addSecrets({ [name]: value }, "named");
+  }
   for (const [name, value] of listFields(definition).filter(isLiteral)) {
     addSecrets({ [name]: value }, /^\d+$/.test(value) ? "unusual" : "any");
   }
@@ -229,9 +247,10 @@ function listFields(
 ): readonly (readonly [name: string, value: string])[] {
   const { http, ready } = definition;
   const requests = findTemplates(definition)?.requests;
-  const templates = OPERATIONS.flatMap((f): readonly Partial<HttpRequest>[] =>
+  const ofOperations = OPERATIONS.flatMap((f): readonly Partial<HttpRequest>[] =>
     requests?.[f] === undefined ? [] : [requests[f]],
   );
+  const templates = [...ofOperations, ...listOtherRequests(definition)];
   const sent = templates.flatMap((request) =>
     Object.values(request).filter((part) => typeof part === "string"),
   );

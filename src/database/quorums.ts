@@ -3,7 +3,8 @@
  * --write-quorum 2. Each is a setting with that name, so `--set W=3` needs no placeholder.
  */
 
-import { mapValues, uniqBy } from "es-toolkit";
+import { mapValues, uniq, uniqBy } from "es-toolkit";
+import { formatList, invalidValue } from "../../checker/base/text.js";
 import type { NodeDefinition } from "../cluster/launch.js";
 import type { DatabaseDefinition } from "./definition.js";
 import { findTemplates } from "./templates/protocols.js";
@@ -35,6 +36,16 @@ const NAMED_NUMBER = /(?<![\w{])([a-z][\w-]*)(\\?"?\s*[:=]\s*\\?"?|[ /])(\d{1,2}
 /** Gives the new value of a quorum, or undefined to keep it. */
 type Change = (quorum: Quorum) => string | undefined;
 
+/** Where a definition has a quorum. */
+interface QuorumPlace extends Quorum {
+  readonly kind: "request" | "args" | "files";
+  /** Such as `http.write` or `nodes.a.start.args`. */
+  readonly field: string;
+}
+
+/** Gives the change for the quorums of one field. */
+type ChangeAt = (kind: QuorumPlace["kind"], field: string) => Change;
+
 const changeText = (text: string, change: Change): string =>
   text.replaceAll(NAMED_NUMBER, (whole, name: string, separator: string, value: string) => {
     const changed = isQuorum(name, value) ? change({ name, value: Number(value) }) : undefined;
@@ -64,37 +75,80 @@ const changeRequest = (request: object, change: Change): object =>
     }),
   );
 
-function changeStart<Part extends NodeDefinition>(part: Part, change: Change): Part {
+function changeStart<Part extends NodeDefinition>(part: Part, at: ChangeAt, field = "start"): Part {
   const { start } = part;
   if (typeof start !== "object") return part;
 
   const args = start.args?.map((word, i, all) => {
     const flag = /^--?([\w-]+)$/.exec(all[i - 1] ?? "")?.[1] ?? "";
-    return changeValue(flag, word, change);
+    return changeValue(flag, word, at("args", `${field}.args`));
   });
-  const files = start.files && mapValues(start.files, (text) => changeText(text, change));
+  const files =
+    start.files &&
+    mapValues(start.files, (text) => changeText(text, at("files", `${field}.files`)));
   return { ...part, start: { ...start, ...(args && { args }), ...(files && { files }) } };
 }
 
-function changeQuorums(definition: DatabaseDefinition, change: Change): DatabaseDefinition {
+function changeQuorums(definition: DatabaseDefinition, at: ChangeAt): DatabaseDefinition {
   const { nodes } = definition;
   const templates = findTemplates(definition);
   const requests = Object.entries(templates?.requests ?? {}).map(([f, part]: [string, unknown]) => {
     const isRequest = typeof part === "object" && part !== null && !Array.isArray(part);
-    return [f, isRequest ? changeRequest(part, change) : part];
+    return [f, isRequest ? changeRequest(part, at("request", `${templates!.name}.${f}`)) : part];
   });
   return {
-    ...changeStart(definition, change),
-    ...(nodes && { nodes: mapValues(nodes, (node) => changeStart(node, change)) }),
+    ...changeStart(definition, at),
+    ...(nodes && {
+      nodes: mapValues(nodes, (node, name) => changeStart(node, at, `nodes.${name}.start`)),
+    }),
     ...(templates && { [templates.name]: Object.fromEntries(requests) }),
   };
 }
 
+function listQuorumPlaces(definition: DatabaseDefinition): readonly QuorumPlace[] {
+  const places: QuorumPlace[] = [];
+  changeQuorums(
+    definition,
+    (kind, field) => (quorum) => void places.push({ ...quorum, kind, field }),
+  );
+  return places;
+}
+
 /** Lists each name once, with the first number that it has. */
-export function listQuorums(definition: DatabaseDefinition): readonly Quorum[] {
-  const quorums: Quorum[] = [];
-  changeQuorums(definition, (quorum) => void quorums.push(quorum));
-  return uniqBy(quorums, ({ name }) => name);
+export const listQuorums = (definition: DatabaseDefinition): readonly Quorum[] =>
+  uniqBy(listQuorumPlaces(definition), ({ name }) => name).map(({ name, value }) => ({
+    name,
+    value,
+  }));
+
+/**
+ * Says what these settings change, and which of them cannot be set by their names alone. A name is one
+ * quorum if all requests have it with the same number, or all command lines do. But `-w 1` of a server may
+ * be its workers, while `?w=1` of a write is a quorum.
+ */
+export function reviewQuorumSettings(
+  definition: DatabaseDefinition,
+  settings: { readonly [name: string]: string | undefined },
+): { readonly notes: readonly string[]; readonly problems: readonly string[] } {
+  const notes: string[] = [];
+  const problems: string[] = [];
+  for (const [name, value = ""] of Object.entries(settings)) {
+    const places = listQuorumPlaces(definition).filter((place) => place.name === name);
+    const fields = formatList(uniq(places.map(({ field }) => field)));
+    if (uniqBy(places, (place) => `${place.kind} ${place.value}`).length === 1) {
+      notes.push(`the setting ${name} replaces ${places[0]!.value} in ${fields}`);
+    } else {
+      const fix = `list it under "settings", and write {${name}} where it belongs`;
+      problems.push(
+        invalidValue(
+          "--set",
+          `${name}=${value}`,
+          `${name} stands in ${fields}, and may not mean the same there; ${fix}`,
+        ),
+      );
+    }
+  }
+  return { notes, problems };
 }
 
 /** Gives every quorum that has the name of a setting its value. */
@@ -104,4 +158,9 @@ export const setQuorums = (
 ): DatabaseDefinition =>
   Object.keys(settings).length === 0
     ? definition
-    : changeQuorums(definition, ({ name }) => settings[name]);
+    : changeQuorums(
+        definition,
+        () =>
+          ({ name }) =>
+            settings[name],
+      );

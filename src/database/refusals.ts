@@ -144,6 +144,8 @@ export async function learnRefusals(
           if (attempt > 0) await send("write", KEY + i, HELD);
           return send("write", KEY + i, null);
         });
+        // The store may acknowledge the delete of an absent key in other words.
+        await send("write", KEY + i, null);
       }
     } finally {
       client.close();
@@ -221,5 +223,10 @@ function dropUnknownClaim(
 
   // Whether or not such a delete has found the key, it is gone now.
   const type = f === "write" && completion.type === "fail" ? "ok" : completion.type;
-  return { ...completion, type, error: error.replace("mismatch", "conflict") };
+  return {
+    ...completion,
+    type,
+    error: error.replace("mismatch", "conflict"),
+    excuse: type === "ok" ? undefined : "unknown-refusal",
+  };
 }

@@ -1,5 +1,6 @@
 /**
- * Learns in which form a store returns values and missing keys, and then holds it to that.
+ * Learns in which form a store returns values and missing keys, and acknowledges writes, and then holds
+ * it to that.
  *
  * One store returns the number 5 as 5 and another as "5". One answers 404 for a missing key, and
  * another sends an empty body. All of these are right, but a store that changes from one form to
@@ -9,10 +10,18 @@
 import type { Json } from "../../checker/base/json.js";
 import { isUnusualInteger } from "../../checker/edge-cases.js";
 
+/** The kinds whose forms are the requests that were acknowledged, and the traits of those replies. */
+const ACKNOWLEDGED = "acknowledged";
+const ACKNOWLEDGEMENT = "acknowledgement";
+/** RFC 9110, section 15.3.3: the request may or may not be acted upon. */
+const ACCEPTED = "status 202";
+
 /** The forms of one cluster, which all its clients share. */
 export class ReplyForms {
   /** While the smoke test runs, every form is accepted, because nodes may differ by their roles. */
   isLearning = true;
+  /** Acknowledgements are learnt for longer: until the first trial. */
+  isLearningWrites = true;
   /** The forms of each kind of answer, such as "string" or "missing". */
   readonly #forms = new Map<string, Set<string>>();
   /** The keys and values that a delete or a compare-and-set may have left, as JSON. */
@@ -29,6 +38,10 @@ export class ReplyForms {
     return this.#forms.get(kind)?.has(form) === true;
   }
 
+  hasAny(kind: string): boolean {
+    return this.#forms.has(kind);
+  }
+
   add(kind: string, form: string): void {
     this.#forms.set(kind, (this.#forms.get(kind) ?? new Set<string>()).add(form));
   }
@@ -39,6 +52,21 @@ export class ReplyForms {
    */
   addOtherChange(key: string, value: Json): void {
     this.#otherwiseStored.add(JSON.stringify([key, value]));
+  }
+
+  /**
+   * Whether a reply with these traits, which has the status of a success, acknowledges a request of this
+   * kind. If none of them was seen before the trials, only HTTP itself can say that it does not.
+   */
+  acknowledges(f: string, traits: readonly string[]): boolean {
+    if (this.isLearningWrites) {
+      this.add(ACKNOWLEDGED, f);
+      for (const trait of traits) this.add(ACKNOWLEDGEMENT, trait);
+    }
+    const isNew = (trait: string): boolean => !this.has(ACKNOWLEDGEMENT, trait);
+    return !(this.has(ACKNOWLEDGED, f) ? traits : traits.filter((one) => one === ACCEPTED)).some(
+      isNew,
+    );
   }
 
   /**

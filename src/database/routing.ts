@@ -6,10 +6,8 @@
  */
 
 import { isReadOnlyTxn } from "../../checker/base/micro-op.js";
-import type { ErrorName } from "../../checker/history/outcome.js";
 import { listKinds } from "../../checker/run/services.js";
 import { effectsOf } from "../../checker/run/tested.js";
-import type { AbsentNodes } from "../../nemesis/absent-nodes.js";
 import type { Time } from "../../nemesis/time.js";
 import { type Client, type Completion, overrideClient, UNKNOWN_NODE } from "../core/client.js";
 import type { ClusterClients } from "../core/database.js";
@@ -19,13 +17,11 @@ import type { Invocation } from "../workload/generator.js";
 import { microOpMapping } from "../workload/micro-ops.js";
 import type { TxnMapping } from "../workload/workload.js";
 import { type DatabaseDefinition, listOperations } from "./definition.js";
+import { type LeaderOptions, LeaderReads } from "./leader-reads.js";
 import { OPERATIONS } from "./templates/template.js";
 
-interface Outage extends AbsentNodes {
-  readonly isOver: boolean;
-}
-
-interface RoutingOptions {
+interface RoutingOptions
+  extends Pick<LeaderOptions, "findLeader" | "claimsLead" | "forms" | "warn"> {
   readonly definition: DatabaseDefinition;
   readonly test: TestSpec;
   /** The nodes that accepted writes in the smoke test, if there was one. */
@@ -33,9 +29,6 @@ interface RoutingOptions {
   readonly time: Time;
   /** Opens a client that follows no redirect. */
   readonly openAt: ClusterClients["open"];
-  /** The leader that the definition reports. */
-  readonly findLeader: () => Promise<string | null>;
-  readonly warn: (text: string) => void;
 }
 
 /**
@@ -57,14 +50,8 @@ export function routeClients(clients: ClusterClients, options: RoutingOptions): 
   }
 
   const operations = listOperations(definition);
-  const probe = (f: "read" | "write", node: string, openClient = open): Promise<Completion> => {
-    const key = `${PROBE_PREFIX}R${homes.indexOf(node)}`;
-    const value = f === "write" ? 1 : null;
-    const isTxn = !operations.includes(f);
-    const op = isTxn ? { f: "txn", key: null, value: [[f[0]!, key, value]] } : { f, key, value };
-    const client = openClient(node, isTxn ? microOpMapping : null);
-    return client.invoke({ ...op, process: -1, time: 0 }).finally(() => client.close());
-  };
+  const probe = (f: "read" | "write", node: string, openClient = open): Promise<Completion> =>
+    sendProbe({ homes, open: openClient }, definition, f, node);
   const succeeds = async (f: "read" | "write", node: string) =>
     (await probe(f, node)).type === "ok";
 
@@ -74,17 +61,19 @@ export function routeClients(clients: ClusterClients, options: RoutingOptions): 
     writeNodes === "leader"
       ? follow((node) => succeeds("write", node))
       : routeAmong(writeNodes, test.nodes);
-  const outages: Outage[] = [];
-  const leads =
-    clientNodes === "leader" && (operations.includes("write") || operations.includes("transact"))
-      ? createLeaderCheck(homes, { ...options, outages }, (node) =>
-          probe("write", node, options.openAt),
-        )
+  const canWrite = operations.includes("write") || operations.includes("transact");
+  const leader =
+    clientNodes === "leader" && canWrite
+      ? new LeaderReads({
+          ...options,
+          nodes: homes,
+          write: (node) => probe("write", node, options.openAt),
+        })
       : null;
   const routeRead: Route =
-    leads === null
+    leader === null
       ? (home) => home
-      : follow(async (node) => (await succeeds("read", node)) && leads(node));
+      : follow(async (node) => (await succeeds("read", node)) && leader.leads(node));
 
   const isRead = ({ f, value }: Invocation, mapping: TxnMapping | null): boolean => {
     if (test.workload.operations !== undefined) return test.workload.operations[f] === "read";
@@ -93,22 +82,33 @@ export function routeClients(clients: ClusterClients, options: RoutingOptions): 
   return {
     ...clients,
     openDirect: open,
-    noteOutage(absent) {
-      const outage = { ...absent, isOver: false };
-      outages.push(outage);
-      return () => void (outage.isOver = true);
-    },
+    noteOutage: (absent) => leader?.noteOutage(absent) ?? (() => undefined),
     ...(writeNodes !== "leader" && writeNodes.length > 1 && { writing: writeNodes }),
     open: (home, mapping, name) =>
       createRoutedClient(
         home,
         (op) => (isRead(op, mapping) ? routeRead : routeWrite)(home),
         (node) =>
-          leads === null
+          leader === null
             ? open(node, mapping, name)
-            : keepReadsOfLeader(open(node, mapping, name), leads, (op) => isRead(op, mapping)),
+            : leader.keepReads(open(node, mapping, name), (op) => isRead(op, mapping)),
       ),
   };
+}
+
+/** Reads or writes a key of kvtest's own at a node, outside of the history. */
+export function sendProbe(
+  { homes, open }: Pick<ClusterClients, "homes" | "open">,
+  definition: DatabaseDefinition,
+  f: "read" | "write",
+  node: string,
+): Promise<Completion> {
+  const key = `${PROBE_PREFIX}R${homes.indexOf(node)}`;
+  const value = f === "write" ? 1 : null;
+  const isTxn = !listOperations(definition).includes(f);
+  const op = isTxn ? { f: "txn", key: null, value: [[f[0]!, key, value]] } : { f, key, value };
+  const client = open(node, isTxn ? microOpMapping : null);
+  return client.invoke({ ...op, process: -1, time: 0 }).finally(() => client.close());
 }
 
 /**
@@ -160,115 +160,6 @@ export function forgetUnaddressedNodes(
     },
   };
 }
-
-/**
- * These errors of a write do not distinguish a leader from a follower, because a leader that is cut
- * off has them too.
- */
-const UNDECIDED: readonly string[] = [
-  "timeout",
-  "no-quorum",
-  "partial",
-  "conflict",
-] satisfies ErrorName[];
-const DISCONNECTED: readonly string[] = ["unreachable", "reset"] satisfies ErrorName[];
-
-/**
- * Returns a check of whether a node that has just answered a read did so as a leader. Where
- * followers refuse reads, the answer itself says that, and a deposed leader that goes on answering
- * must be caught. Once a follower has answered a read, only a write can decide.
- */
-function createLeaderCheck(
-  nodes: readonly string[],
-  {
-    definition,
-    writers,
-    findLeader,
-    warn,
-    outages,
-  }: RoutingOptions & { readonly outages: readonly Outage[] },
-  write: (node: string) => Promise<Completion>,
-): (node: string) => Promise<boolean> {
-  const findLatest = (node: string, ...hows: Outage["how"][]): Outage | undefined =>
-    outages.findLast((outage) => hows.includes(outage.how) && outage.nodes.includes(node));
-  const isCutOff = (node: string): boolean =>
-    outages.some((one) => !one.isOver && one.how === "cut off" && one.nodes.includes(node));
-
-  // Followers that forward writes accept them too, so a write cannot tell them from the leader.
-  const allAccept = nodes.length > 1 && writers.length === nodes.length;
-  if (typeof definition.leader === "string" || (definition.leader !== undefined && allAccept)) {
-    // But a leader that was cut off, and still acknowledges writes, does not forward them.
-    const wasLeader = new Map<string, boolean>();
-    return async (node) => {
-      const isReported = (await findLeader().catch(() => null)) === node;
-      if (isReported || !isCutOff(node)) wasLeader.set(node, isReported);
-      if (isReported || wasLeader.get(node) !== true) return isReported;
-      return (await write(node)).type === "ok" && isCutOff(node);
-    };
-  }
-
-  const warnIfAllLead = async (): Promise<void> => {
-    if ((await Promise.all(nodes.map(write))).every(({ type }) => type === "ok")) {
-      warn(
-        "every node accepts writes, so all get the reads of the leader; `leader` in the definition names it",
-      );
-    }
-  };
-  if (allAccept) void warnIfAllLead();
-
-  // Each node that leads, with its latest crash before that. A further crash ends its term.
-  const leading = new Map<string, Outage | undefined>();
-  const hasLed = new Set<string>();
-  let followersAnswer = false;
-  return async (node) => {
-    if (hasLed.has(node) && !followersAnswer) return true;
-
-    const crash = findLatest(node, "down", "restarting");
-    const mayCrashAgain = crash?.how === "restarting" && !crash.isOver;
-    const pause = findLatest(node, "paused");
-    const beganPaused = pause?.isOver === false;
-    const { type, error = "" } = await write(node);
-    const name = error.split(":")[0]!;
-    if (type === "ok" || name === "unsupported") {
-      if (!mayCrashAgain) leading.set(node, crash);
-      hasLed.add(node);
-      return true;
-    }
-    if (!UNDECIDED.includes(name)) {
-      leading.delete(node);
-      followersAnswer ||= !DISCONNECTED.includes(name);
-    }
-
-    // A follower would have refused the write, unless it was paused.
-    const wasPaused = beganPaused || findLatest(node, "paused") !== pause;
-    return (
-      !wasPaused &&
-      leading.has(node) &&
-      leading.get(node) === findLatest(node, "down", "restarting")
-    );
-  };
-}
-
-/**
- * Fails the reads of a node that no longer leads. It may have stepped down since the last probe.
- */
-const keepReadsOfLeader = (
-  client: Client,
-  leads: (node: string) => Promise<boolean>,
-  isRead: (op: Invocation) => boolean,
-): Client =>
-  overrideClient(client, {
-    async invoke(op, index) {
-      const done = await client.invoke(op, index);
-      if (done.type !== "ok" || !isRead(op) || (await leads(done.node))) return done;
-      return {
-        type: "fail",
-        value: op.value,
-        node: done.node,
-        error: "not-leader: it answered, but accepts no write",
-      };
-    },
-  });
 
 /** The node for an operation of a client with this home. */
 type Route = (home: string) => string;

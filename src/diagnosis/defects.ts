@@ -5,10 +5,11 @@
 
 import { uniqBy } from "es-toolkit";
 import { formatCount, formatNumber } from "../../checker/base/text.js";
-import { chooseCommand, type RunConfig } from "../core/test-spec.js";
-import { joinShortText, type ShortText, STORED_COLUMNS, shortenFinding } from "./diagnosis-text.js";
+import { quoteArgument } from "../core/quote-argument.js";
+import type { RerunCommand, RunConfig } from "../core/test-spec.js";
 import { capitalize, escapeInvisible } from "./format.js";
 import { MISSED_LIMIT } from "./signature.js";
+import { formatStory, type StoryText, tellStory } from "./story-text.js";
 import { countTabulated } from "./trial-table.js";
 import type { Diagnosis, IllustratedViolation, Violation } from "./violations.js";
 
@@ -24,10 +25,14 @@ export interface Defect {
   readonly trials: number;
   /** Its shortest story, as lines for people. */
   readonly story: readonly string[];
+  /** The same story, as data. */
+  readonly text: StoryText;
   /** The run directory whose report tells that story, or null if that was not kept. */
   readonly dir: string | null;
   /** The command line that reruns it. After a change of the store, it says whether that is a fix. */
   readonly command: string;
+  /** The parts of that line, or null if it repeats a whole run or search, as for a simulation. */
+  readonly rerun: RerunCommand | null;
   /** How often reruns have shown it, or null if that has not been measured. */
   readonly baseline: Baseline | null;
 }
@@ -55,7 +60,7 @@ export interface Failure {
   readonly trials: readonly number[];
   /** The ids of the faults in those steps of its story that have a part of the proof, or else of the last. */
   readonly proofFaults: readonly string[];
-  readonly text: ShortText;
+  readonly text: StoryText;
 }
 
 export function summarizeFailure(found: IllustratedViolation): Failure {
@@ -73,7 +78,7 @@ export function summarizeFailure(found: IllustratedViolation): Failure {
     signatures,
     trials,
     proofFaults,
-    text: shortenFinding(found, STORED_COLUMNS),
+    text: tellStory(found),
   };
 }
 
@@ -95,40 +100,50 @@ export function countTrials(
 /** What the defects of a single run follow from. */
 interface DiagnosedRun extends Diagnosis {
   readonly dir: string | null;
-  readonly config: Pick<RunConfig, "command" | "like">;
+  readonly config: Pick<RunConfig, "command" | "rerun">;
 }
 
 /** Lists the defects of a single run, the most harmful first. */
-export function listDefects(run: DiagnosedRun, columns = STORED_COLUMNS): readonly Defect[] {
+export function listDefects(run: DiagnosedRun, columns?: number): readonly Defect[] {
   const { dir, config, violations, table } = run;
   return listDistinct(violations).map((found, place) => {
-    const { signature, title } = found.violation;
-    const like = formatDefectCommand(chooseCommand(config, "invalid"), signature, place);
-    return {
-      name: signature,
-      title,
-      count: countTrials(violations, signature),
-      trials: countTabulated(table),
-      story: joinShortText(shortenFinding(found, columns)),
-      dir,
-      command:
-        signature === MISSED_LIMIT && place > 0
-          ? config.command
-          : addRerunTime(like, signature, null),
-      baseline: null,
-    };
+    const { signature: name, title } = found.violation;
+    const told = { title, text: tellStory(found), dir };
+    const counts = { count: countTrials(violations, name), trials: countTabulated(table) };
+    return createDefect({ name, ...told, ...counts, run: config, place }, columns);
   });
 }
 
-/**
- * The command that reruns one defect of a run. `--like RUN` means the first of them, and
- * `--like RUN/NAME` any other. A command without `--like` repeats the whole run, with all its defects.
- */
-export const formatDefectCommand = (ofRun: string, signature: string, place: number): string =>
-  place > 0 && signature !== MISSED_LIMIT && hasReruns(ofRun) ? `${ofRun}/${signature}` : ofRun;
+/** All that is known about a defect. */
+interface DefectFacts extends Pick<Defect, "name" | "title" | "text" | "dir" | "count" | "trials"> {
+  /** The run whose trials its line repeats. */
+  readonly run: Pick<RunConfig, "command" | "rerun">;
+  /** Its position among the defects of that run. */
+  readonly place: number;
+  /** Default: it has none. */
+  readonly baseline?: Baseline | null;
+}
 
-/** Whether the command of a defect makes reruns. Some runs, such as simulations, are repeated as a whole. */
-export const hasReruns = (command: string): boolean => command.includes(" --like ");
+/** The only constructor of a defect. Its story gets lines of at most `columns` characters. */
+export function createDefect(
+  { run, place, baseline = null, ...facts }: DefectFacts,
+  columns?: number,
+): Defect {
+  const { name, text } = facts;
+  // `--like RUN` means the first defect of the run, and `--like RUN/NAME` any other. No rerun shows a missed limit.
+  let rerun = run.rerun ?? null;
+  if (rerun !== null && place > 0) {
+    rerun = name === MISSED_LIMIT ? null : { ...rerun, like: `${rerun.like}/${name}` };
+  }
+  const command = rerun === null ? run.command : formatRerun(rerun, findRerunTime(name, baseline));
+  return { ...facts, story: formatStory(text, columns), command, rerun, baseline };
+}
+
+function formatRerun({ start, like }: RerunCommand, forMs: number): string {
+  const minutes = Math.ceil(forMs / 60_000);
+  const time = 60_000 * minutes > RERUN_TIME_MS ? ` --for ${minutes}m` : "";
+  return `${start}${time} --like ${quoteArgument(like)}`;
+}
 
 /** A defect's letter in a list: A, B, and so on. Beyond Z it is a number. */
 export const labelDefect = (place: number): string =>
@@ -180,17 +195,9 @@ export const RERUN_TIME_MS = 60_000;
 const SLOW_SIGNATURES = ["hang", "diverged-replicas"];
 const SLOW_BASELINE_MS = 5 * 60_000;
 
-/** Gives a command with `--like` enough time for a baseline and a confirmation, if the default is too short. */
-export function addRerunTime(
-  command: string,
-  signature: string,
-  baseline: Baseline | null,
-): string {
+/** The time that the reruns of a defect need for a baseline or a confirmation, as far as that is known. */
+function findRerunTime(signature: string, baseline: Baseline | null): number {
   const isSlow = SLOW_SIGNATURES.includes(signature) && baseline?.isComplete !== true;
   // The estimate is a mean, and a busy machine takes longer.
-  const neededMs = Math.max(2 * (baseline?.confirmMs ?? 0), isSlow ? SLOW_BASELINE_MS : 0);
-  const minutes = Math.ceil(neededMs / 60_000);
-  return 60_000 * minutes > RERUN_TIME_MS
-    ? command.replace(" --like ", ` --for ${minutes}m --like `)
-    : command;
+  return Math.max(2 * (baseline?.confirmMs ?? 0), isSlow ? SLOW_BASELINE_MS : 0);
 }

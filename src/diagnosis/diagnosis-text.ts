@@ -2,29 +2,26 @@
  * A diagnosis as plain text, for the terminal, CI, test frameworks, campaigns and the list of runs.
  */
 
-import { formatCount, formatTable, wrap } from "../../checker/base/text.js";
+import { formatTable } from "../../checker/base/text.js";
 import { drawOperations } from "../../checker/counterexample/picture.js";
 import { listOrderLines } from "../../checker/counterexample/steps.js";
 import { describeVerdict, isEvidence, type RunVerdict } from "../../checker/judge.js";
-import { joinSentences, sentenceText } from "../../checker/sentence.js";
-import { capitalize, escapeInvisible, formatTransactionSteps, truncate } from "./format.js";
-import type { StoryEvent, StoryStep } from "./story.js";
-import type { NewLine } from "./trace.js";
+import { sentenceText } from "../../checker/sentence.js";
+import { capitalize, escapeInvisible, formatTransactionSteps } from "./format.js";
+import {
+  abridge,
+  describeExample,
+  fill,
+  formatSteps,
+  listStepRows,
+  PICTURE_LINES_MAX,
+  quoteLines,
+  STEPS_MAX,
+  separate,
+  TEXT_LINES_MAX,
+} from "./story-text.js";
 import { explainTable, listTableCells, type TrialTable } from "./trial-table.js";
 import type { IllustratedViolation, Picture, Violation } from "./violations.js";
-
-/** The width of a text that is kept in the results of a suite, and printed later. */
-export const STORED_COLUMNS = 95;
-
-// These limits keep a finding short enough for a terminal. The HTML report shows all of it.
-const PICTURE_LINES_MAX = 6;
-const TEXT_LINES_MAX = 6;
-const PROOF_LINES_MAX = 10;
-const STEPS_MAX = 15;
-
-/** The counterexample in words. */
-export const describeExample = ({ what, why }: Violation): string =>
-  sentenceText(joinSentences(what, why));
 
 /**
  * The sentences that follow the counterexample: its meaning, its circumstances, and what still
@@ -73,48 +70,6 @@ export function addFindings(
   return { ...verdict, because };
 }
 
-/** Wraps a text. Keys and values come from the database, and may contain control characters. */
-const fill = (text: string, columns: number): readonly string[] =>
-  text === "" ? [] : wrap(escapeInvisible(text), columns);
-
-/** Like `fill`, but a long text loses its end. */
-function abridge(text: string, columns: number): readonly string[] {
-  const lines = fill(text, columns);
-  if (lines.length <= TEXT_LINES_MAX) return lines;
-  return [...lines.slice(0, TEXT_LINES_MAX - 1), "… see the HTML report"];
-}
-
-/** Puts an empty line after each paragraph that has any lines. */
-const separate = (...paragraphs: readonly (readonly string[])[]): readonly string[] =>
-  paragraphs.flatMap((lines) => (lines.length === 0 ? [] : [...lines, ""]));
-
-/** The parts of the story of a violation, as lines. */
-export interface ShortText {
-  readonly steps: readonly string[];
-  /** What the steps do not show by themselves. */
-  readonly conclusion: readonly string[];
-  /** Whether the conclusion quotes a log, as that of a crash does. */
-  readonly hasExcerpt: boolean;
-}
-
-/** The story of a violation, in lines of at most `columns` characters. */
-export function shortenFinding(finding: IllustratedViolation, columns: number): ShortText {
-  const { violation, picture, story } = finding;
-  const conclusion = story?.isSelfEvident
-    ? sentenceText(violation.why)
-    : describeExample(violation);
-  const isLog = picture.kind === "log";
-  return {
-    steps: formatStory(story?.steps ?? [], columns, STEPS_MAX),
-    conclusion: [...abridge(conclusion, columns), ...(isLog ? drawPicture(picture, columns) : [])],
-    hasExcerpt: isLog,
-  };
-}
-
-/** Joins the parts of a story, and the lines that follow them. An empty line ends it. */
-export const joinShortText = (text: ShortText, more: readonly string[] = []): readonly string[] =>
-  separate(text.steps, [...text.conclusion, ...more]);
-
 /**
  * Formats each defect in full: with its picture, its definition and its circumstances. By default
  * the defects have numbered titles only if there are several.
@@ -146,93 +101,8 @@ export function explainFindings(
 
 /** The whole story of a finding and the picture of its operations, as far as it has them. */
 function drawFinding({ picture, story }: IllustratedViolation, columns: number): readonly string[] {
-  const steps = formatStory(story?.steps ?? [], columns, Infinity);
+  const steps = formatSteps(listStepRows(story?.steps ?? [], Infinity), columns).flat();
   return separate(steps, drawPicture(picture, columns)).slice(0, -1);
-}
-
-/** The beginning of a log line up to its time of day, which would leave no room for the message. */
-const TIMESTAMP = /^.{0,40}?\d\d:\d\d:\d\d[\w.,:+\]-]*\s+(?=\S)/;
-
-/** Each line begins with its file and number, so that the reader can look up what is cut off. */
-export function formatLogLines(newLines: readonly NewLine[], columns: number): readonly string[] {
-  return newLines.map(({ source, text, count }) => {
-    const times = count === 1 ? "" : `  (${formatCount(count, "time")})`;
-    const line = escapeInvisible(
-      `${source}  ${text.replace(TIMESTAMP, "").replaceAll(/\s+/g, " ")}`,
-    );
-    return `  ${truncate(line, columns - 2 - times.length)}${times}`;
-  });
-}
-
-/**
- * Formats the faults of each step on the left, and what happened in it on the right. If there are
- * more than `stepsMax` steps, the earliest of those without a part of the proof are only counted.
- */
-function formatStory(
-  steps: readonly StoryStep[],
-  columns: number,
-  stepsMax: number,
-): readonly string[] {
-  const isProof = ({ kind }: StoryEvent): boolean => kind === "proof";
-  const proof = steps.flatMap(({ events }) => events.filter(isProof));
-  const middle = new Set(proof.slice(PROOF_LINES_MAX / 2, -PROOF_LINES_MAX / 2));
-  const folded = steps
-    .filter(({ events }) => events.every((event) => !isProof(event) || middle.has(event)))
-    .slice(0, Math.max(0, steps.length - stepsMax));
-
-  const margin = `${steps.length}. `.length;
-  const rows = steps.map((step, i) => ({
-    step,
-    left: fill(sentenceText(step.faults), columns - margin).map(
-      (line, row) => (row === 0 ? `${i + 1}. ` : "").padStart(margin) + line,
-    ),
-    right: listStepTexts(step, middle),
-  }));
-
-  // Faults that would leave too little room beside them get their line to themselves.
-  const widths = rows.map(({ left, right }) => (right.length === 0 ? 0 : left.at(-1)!.length + 2));
-  const gutter = Math.max(margin + 2, ...widths.filter((width) => width <= columns / 2));
-
-  return rows.flatMap(({ step, left, right }, i) => {
-    if (folded.includes(step)) {
-      if (folded.includes(steps[i - 1]!)) return [];
-
-      const next = steps.findIndex((later, j) => j > i && !folded.includes(later));
-      const count = formatCount((next < 0 ? steps.length : next) - i, "more step");
-      return `${"… ".padStart(margin)}${count}: see the HTML report`;
-    }
-
-    const lines = right.flatMap((text) => fill(text, columns - gutter));
-    const beside = widths[i]! <= gutter ? (lines.shift() ?? "") : "";
-    return [
-      ...left.slice(0, -1),
-      (left.at(-1)!.padEnd(gutter) + beside).trimEnd(),
-      ...lines.map((line) => " ".repeat(gutter) + line),
-    ];
-  });
-}
-
-/**
- * The paragraphs of a step. An operation of the proof gets one of its own, but those in the `middle`
- * of a long proof are only counted.
- */
-function listStepTexts(
-  { summary, events }: StoryStep,
-  middle: ReadonlySet<StoryEvent>,
-): readonly string[] {
-  const omitted = events.filter((event) => middle.has(event));
-  const gap = `… ${formatCount(omitted.length, "more operation")} of the proof: see the HTML report`;
-
-  const texts = [summary];
-  for (const event of events) {
-    const { kind, text, objection } = event;
-    if (event === omitted[0]) texts.push(gap, "");
-    if (middle.has(event)) continue;
-
-    if (kind === "proof") texts.push(objection ? `${text}  <- ${objection}` : text, "");
-    else if (kind === "note") texts.push(`${texts.pop()} ${text}`.trim());
-  }
-  return texts.filter((text) => text !== "");
 }
 
 /** Formats the table of trials and its note, followed by an empty line. */
@@ -269,9 +139,7 @@ export function drawPicture(picture: Picture, columns: number): readonly string[
   if (picture.kind === "replicas") return [];
 
   if (picture.kind === "log") {
-    return picture.lines
-      .slice(0, PICTURE_LINES_MAX)
-      .map((line) => truncate(`  ${escapeInvisible(line)}`, columns));
+    return quoteLines(picture.lines.slice(0, PICTURE_LINES_MAX), columns);
   }
 
   if (picture.kind === "transactions") {

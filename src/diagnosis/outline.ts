@@ -2,7 +2,7 @@
  * The few facts about a verdict that `run`, `check` and `ci` print. The report has all the others.
  */
 
-import { uniqBy } from "es-toolkit";
+import { sortBy, uniqBy } from "es-toolkit";
 import { countEach } from "../../checker/base/lists.js";
 import { formatList, formatNumber } from "../../checker/base/text.js";
 import type { CheckerName } from "../../checker/checker-names.js";
@@ -14,6 +14,7 @@ import {
   type RunVerdict,
 } from "../../checker/judge.js";
 import type { Untested } from "../../checker/run/completion.js";
+import type { Excuse } from "../../checker/run/excuses.js";
 import type { Reached } from "../../checker/run/situation-count.js";
 import { sumReached } from "../../checker/run/situations.js";
 import { sumOutcomes } from "../../checker/run/tested.js";
@@ -49,6 +50,8 @@ export interface Outline {
   readonly outcomes: string;
   /** What a reader must know whatever the verdict is, such as an exception of the client. */
   readonly notes?: readonly string[];
+  /** What was seen and did not count, whatever the verdict is. Absent if there is nothing. */
+  readonly excuses?: readonly Excuse[];
   /** The situations that the database went through, or null if there were no faults. */
   readonly reached: Reached | null;
   /** For a search that passed: the number of its walks, and which defects they could well have missed. */
@@ -92,6 +95,7 @@ export function outlineVerdict({ verdict, violations, config }: Diagnosed): Outl
     untested: status === "valid" ? listUntested(verdict) : [],
     outcomes: describeLoad([verdict]),
     notes: findDetails(verdicts, "tested")?.notes,
+    excuses: verdict.excuses,
     reached: findReached([verdict]),
     replies: status === "valid" ? findLastReplies(verdict, true) : undefined,
     failedReplies: status === "valid" ? findLastReplies(verdict, false) : undefined,
@@ -175,17 +179,19 @@ export function abbreviateList(items: readonly string[], columns: number): strin
   return format(count);
 }
 
+/** The largest gap comes first, and then what the user can switch on. */
+const sortUntested = (untested: readonly Untested[]): readonly Untested[] =>
+  sortBy(untested, [({ isLargest }) => Number(!isLargest), ({ isOptIn }) => Number(!isOptIn)]);
+
 /**
- * Says in at most two lines what was not tested. What the user can switch on comes first. The second
+ * Says in at most two lines what was not tested. The second
  * line has a reason too, unless there are several.
  */
 export function abbreviateUntested(
   untested: readonly Untested[],
   columns: number,
 ): readonly string[] {
-  const [first, ...others] = untested.toSorted(
-    (a, b) => Number(b.isOptIn ?? 0) - Number(a.isOptIn ?? 0),
-  );
+  const [first, ...others] = sortUntested(untested);
   if (first === undefined) return [];
 
   const explain = ({ what, why }: Untested): string =>

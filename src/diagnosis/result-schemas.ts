@@ -6,11 +6,18 @@
 import * as z from "zod";
 import type { CheckerName } from "../../checker/checker-names.js";
 import { rowSchema } from "../../checker/row.js";
+import { EXCUSE_REASONS } from "../../checker/run/excuses.js";
 
 export const validity = z.enum(["valid", "unknown", "invalid"]);
 
 /** Any text, because users name their own checkers. */
 export const checkerName = z.string() as z.ZodType as z.ZodType<CheckerName>;
+
+export const excuseSchema = z.object({
+  reason: z.enum(EXCUSE_REASONS),
+  count: z.int().positive(),
+  example: z.string(),
+});
 
 export const subjectSchema = z.object({
   database: z.string(),

@@ -13,11 +13,12 @@ import {
   writeFileSync,
 } from "node:fs";
 import { join, relative } from "node:path";
+import { FORMAT } from "../core/format.js";
 import { requireNoInput } from "../core/inputs.js";
 import type { RecordedMessage } from "../core/message.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import { hideInCommand } from "../core/secrets.js";
-import type { RunConfig } from "../core/test-spec.js";
+import type { RerunCommand, RunConfig } from "../core/test-spec.js";
 import { RUN_FILES } from "./files.js";
 
 /** The ID of a run is its start time in UTC, such as `20270102-183417`. IDs sort by time. */
@@ -38,29 +39,36 @@ export function createDirectory(out: string, id: string): string {
   }
 }
 
+/** A line with `--like` can be completed only once the directory of the run is known. */
+interface NewRun extends Omit<RunConfig, "id" | "command" | "like" | "rerun"> {
+  readonly command: string | Pick<RerunCommand, "start">;
+  readonly rerunStart?: string;
+}
+
 /** Creates the directory of a run with config.json and faults.json, and points `latest` to it. */
 export function createRun(
   out: string,
-  config: Omit<RunConfig, "id">,
+  { command, rerunStart, ...config }: NewRun,
   id: string,
 ): { dir: string; config: RunConfig } {
   const unique = createDirectory(out, id);
   const dir = join(out, unique);
 
-  // A command that repeats this run ends with --like, whose argument is known only now.
-  const complete = (line: string): string =>
-    hideInCommand(line.endsWith(" --like") ? `${line} ${quoteArgument(relative(".", dir))}` : line);
+  const like = relative(".", dir);
+  const complete = (start: string): string =>
+    hideInCommand(`${start} --like ${quoteArgument(like)}`);
   const full: RunConfig = {
     ...config,
-    command: complete(config.command),
-    like: config.like && complete(config.like),
+    command: typeof command === "string" ? hideInCommand(command) : complete(command.start),
+    like: rerunStart && complete(rerunStart),
+    rerun: rerunStart === undefined ? undefined : { start: hideInCommand(rerunStart), like },
     id: unique,
   };
 
   try {
     // The secrets of the command and the settings are hidden already, and kvtest chose the rest.
     writeFileAtomically(join(dir, RUN_FILES.config), formatJson(full));
-    writeFileAtomically(join(dir, RUN_FILES.faults), formatJson({ trials: [] }));
+    writeFileAtomically(join(dir, RUN_FILES.faults), formatJson({ format: FORMAT, trials: [] }));
   } catch (error) {
     rmSync(dir, { recursive: true, force: true });
     throw error;

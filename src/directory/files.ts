@@ -14,6 +14,7 @@ export const RUN_FILES = {
   report: "report.html",
   messages: "messages.jsonl",
   traces: "traces.json",
+  programs: "programs.json",
   log: "kvtest.log",
 } as const;
 

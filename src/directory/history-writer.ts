@@ -150,6 +150,9 @@ export class HistoryWriter {
       this.#withoutResult.add(f);
       this.record("no-result", f);
     }
+    if (completion.excuse !== undefined) {
+      this.record("excused", { reason: completion.excuse, example: `${f} at ${node}, ${error}` });
+    }
 
     // The event is not built with spread syntax, because this code runs for every operation while
     // latencies are measured.

@@ -6,7 +6,6 @@ import { reportsFailure } from "../../checker/run/error-reports.js";
 import { hideSecrets } from "../core/secrets.js";
 import type { RunConfig } from "../core/test-spec.js";
 import type { NodeLog } from "../report/report-input.js";
-import { writeFileAtomically } from "./create-run.js";
 import { openRegularFile } from "./run-directory.js";
 
 /** The report shows this much of the end of a log. */
@@ -38,19 +37,6 @@ export function readNodeLogs(
     const log = readEnd(file, END_BYTES);
     return log.text === "" ? [] : [{ node, ...log }];
   });
-}
-
-/**
- * Removes the passwords that nodes have logged. Call this only after the nodes have ended. Larger
- * logs than
- * `SEARCHED_BYTES` stay as they are.
- */
-export function hideSecretsInLogs(dir: string): void {
-  for (const { file } of listLogs(dir)) {
-    const { text, isComplete } = readEnd(file, SEARCHED_BYTES);
-    const hidden = hideSecrets(text);
-    if (isComplete && hidden !== text) writeFileAtomically(file, `${hidden}\n`);
-  }
 }
 
 /**

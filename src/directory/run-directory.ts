@@ -14,11 +14,12 @@ import { messageSchema, type RecordedMessage } from "../core/message.js";
 import type { ParseResult, RunConfig } from "../core/test-spec.js";
 import type { Trial } from "../core/trial.js";
 import type { TestedSystem } from "../diagnosis/describe.js";
-import { checkerName, validity } from "../diagnosis/result-schemas.js";
+import { checkerName, excuseSchema, validity } from "../diagnosis/result-schemas.js";
 import type { Scorecard } from "../diagnosis/scorecard.js";
 import { type Trace, traceSchema } from "../diagnosis/trace.js";
 import type { TrialTable } from "../diagnosis/trial-table.js";
 import { type Violation } from "../diagnosis/violations.js";
+import { describeEarlierBaseline, EARLIER_BASELINE_FILE } from "../upgrade/reruns.js";
 import { parseConfigFile, parseTrials } from "./config-file.js";
 import { RUN_FILES, recordRunAsInput } from "./files.js";
 
@@ -29,6 +30,8 @@ const BYTES_MAX = {
   verdict: 256 * 2 ** 20,
   messages: 256 * 2 ** 20,
   traces: 16 * 2 ** 20,
+  programs: 2 ** 20,
+  earlierBaseline: 16 * 2 ** 20,
 } as const;
 
 /** Identifies the history that a verdict is about, so that a changed file is noticed. */
@@ -40,11 +43,11 @@ const fingerprint = z.object({
 
 /** The content of `verdict.json`. */
 export interface StoredVerdict extends RunVerdict {
-  /** What was tested. Absent in files of earlier versions. */
+  /** What was tested. */
   readonly subject?: TestedSystem;
-  /** The history that was checked. Absent in files of earlier versions. */
+  /** The history that was checked. */
   readonly history?: Readonly<z.output<typeof fingerprint>>;
-  /** The distinct defects, the most harmful first. Absent in files of earlier versions. */
+  /** The distinct defects, the most harmful first. */
   readonly violations?: readonly Violation[];
   readonly table?: TrialTable | null;
   /** The scorecard is stored for other programs. kvtest computes it anew from the verdicts. */
@@ -53,7 +56,7 @@ export interface StoredVerdict extends RunVerdict {
 
 export function readConfig(dir: string): ParseResult<RunConfig> {
   recordRunAsInput(dir);
-  return parse(dir, "config", parseConfigFile);
+  return parseRunFile(dir, "config", parseConfigFile);
 }
 
 /** Reads the trials that the run has begun. They may only name nodes of the configuration. */
@@ -61,7 +64,7 @@ export function readTrials(
   dir: string,
   { nodes }: Pick<RunConfig, "nodes">,
 ): ParseResult<readonly Trial[]> {
-  return parse(dir, "faults", (text) => parseTrials(JSON.parse(text), nodes));
+  return parseRunFile(dir, "faults", (text) => parseTrials(JSON.parse(text), nodes));
 }
 
 /**
@@ -69,7 +72,7 @@ export function readTrials(
  * judge the history again.
  */
 export function readVerdict(dir: string): StoredVerdict | null {
-  const read = parse(dir, "verdict", (text): ParseResult<StoredVerdict> => {
+  const read = parseRunFile(dir, "verdict", (text): ParseResult<StoredVerdict> => {
     const parsed = storedVerdict.safeParse(JSON.parse(text));
     return parsed.success ? { ok: true, value: parsed.data } : { ok: false, problems: [] };
   });
@@ -81,7 +84,7 @@ export function readVerdict(dir: string): StoredVerdict | null {
  * ignored, since the file may have been edited.
  */
 export function readMessages(dir: string): readonly RecordedMessage[] {
-  const read = parse(dir, "messages", (text) => ({
+  const read = parseRunFile(dir, "messages", (text) => ({
     ok: true,
     value: text.split("\n").flatMap((line) => {
       const parsed = messageSchema.safeParse(parseJson(line));
@@ -93,11 +96,20 @@ export function readMessages(dir: string): readonly RecordedMessage[] {
 
 /** Reads `traces.json`. The result is empty if the run has none, or the file is invalid. */
 export function readTraces(dir: string): readonly Trace[] {
-  const read = parse(dir, "traces", (text) => ({
+  const read = parseRunFile(dir, "traces", (text) => ({
     ok: true,
     value: z.array(traceSchema).parse(JSON.parse(text)),
   }));
   return read.ok ? read.value : [];
+}
+
+/** Describes the baseline that an earlier release has left in the directory, or returns null if none has. */
+export function readEarlierBaseline(dir: string): string | null {
+  const read = parseRunFile(dir, "earlierBaseline", (text) => ({
+    ok: true,
+    value: parseJson(text),
+  }));
+  return read.ok ? describeEarlierBaseline(read.value) : null;
 }
 
 /** The path of the recorded history. */
@@ -130,12 +142,12 @@ export function openRegularFile(file: string): { readonly fd: number; readonly b
 }
 
 /** Applies `parser` to the content of the file. Each problem names the file. */
-function parse<T>(
+export function parseRunFile<T>(
   dir: string,
   name: keyof typeof BYTES_MAX,
   parser: (text: string) => ParseResult<T>,
 ): ParseResult<T> {
-  const file = join(dir, RUN_FILES[name]);
+  const file = join(dir, name === "earlierBaseline" ? EARLIER_BASELINE_FILE : RUN_FILES[name]);
   const fail = (problem: string): ParseResult<T> => ({
     ok: false,
     problems: [`${file}: ${problem}`],
@@ -187,5 +199,6 @@ export const storedVerdict = z.object({
     .object({ count: z.int().nonnegative(), possibly: z.int().nonnegative() })
     .nullable()
     .default(null),
+  excuses: z.array(excuseSchema).optional(),
   history: fingerprint.exactOptional(),
 }) satisfies z.ZodType<StoredVerdict>;

@@ -19,14 +19,14 @@ import { formatSuiteCommand, loadSuite, type Suite } from "../config/suite.js";
 import type { TestSource } from "../core/resolved-test.js";
 import { hideInCommand, hideInOptions } from "../core/secrets.js";
 import { requireValue, UsageError } from "../core/usage-error.js";
-import { formatLikeCommand } from "../harness/run-test.js";
+import { formatRunCommand } from "../harness/run-test.js";
 import type { Given } from "../option.js";
+import { findSeedOfPart, readPart, WHOLE } from "../record/parts.js";
 import { REFERENCE } from "../reference/reference.js";
 import { readSearchFlags } from "../search/flags.js";
-import { findSeedOfPart, readPart, WHOLE } from "../record/parts.js";
+import type { DrawnTests } from "../search/shares.js";
 import { drawTest } from "./draw-test.js";
 import type { SelectedSuite } from "./select-tests.js";
-import type { DrawnTests } from "../search/shares.js";
 
 export const CAMPAIGN_TIME = "10m";
 
@@ -108,7 +108,7 @@ const drawFrom =
     // Without the options of a suite, only the folder of the run can repeat it.
     const command = given
       ? `npx kvtest run ${formatArguments(setting)} --seed ${seed}`
-      : formatLikeCommand(resolved);
+      : { start: formatRunCommand(resolved) };
     return { resolved, command };
   };
 

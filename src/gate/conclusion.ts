@@ -6,15 +6,18 @@ import type { Remark } from "../../checker/run/run-record.js";
 import type { Validity } from "../../checker/verdict.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import { UNCOUNTED_MESSAGES } from "../core/trial.js";
-import { isOfReruns } from "../rerun/policy.js";
-import { type ClusterRecord, listClusterRecords, type SearchRecord } from "../record/records.js";
+import type { ClusterRecord } from "../record/cluster.js";
+import { listClusterRecords, listEndedClusters, type SearchRecord } from "../record/records.js";
 import {
   type JoinedClusters,
   joinClusters,
   joinReasons,
   type RerunResults,
+  sumExcuses,
 } from "../record/summary.js";
+import { isOfReruns } from "../rerun/policy.js";
 import { judgeSearch, type SearchShare, type SearchVerdict } from "../search/evidence.js";
+import { findUntestedPromise } from "../search/shares.js";
 import { describeStrength } from "./strength.js";
 
 /** What a search is to show, as plain data. The file of results has it, so a merge needs no suite. */
@@ -40,8 +43,10 @@ export function describeScope(
   const isUncounted =
     resolved.test.nodes.length > 1 && !resolved.database.support.faults.countsMessages;
   return {
-    shares: shares.map(({ name, subject, share, effects, count }) => ({
+    shares: shares.map(({ name, mix, workload, subject, share, effects, count }) => ({
       name,
+      mix,
+      workload,
       subject,
       share,
       effects,
@@ -76,7 +81,8 @@ export function concludeSearch(
   const deciding = listDeciding(verdict, records);
   const because = joinReasons(deciding);
   if (!deciding.some(({ summary }) => summary)) {
-    throw new Error(because || (clusters.at(-1)?.because ?? verdict.missing?.because));
+    const latest = listEndedClusters(records).at(-1);
+    throw new Error(because || (latest?.because ?? verdict.missing?.because));
   }
 
   const asOneRun = joinClusters(clusters, deciding, {
@@ -85,7 +91,10 @@ export function concludeSearch(
   });
   const replaced = clusters.filter((one) => !deciding.includes(one) && one !== verdict.suspect);
   const notes = [...describeUndecided(replaced), ...(asOneRun.outline.notes ?? [])];
-  const joined = { ...asOneRun, outline: { ...asOneRun.outline, notes } };
+  const joined = {
+    ...asOneRun,
+    outline: { ...asOneRun.outline, notes, excuses: sumExcuses(records) },
+  };
   const missing = verdict.status === "valid" ? scope.untestedPromise : verdict.missing;
   if (missing !== undefined) {
     const { nextStep, because: reason } = missing;
@@ -109,10 +118,10 @@ export function concludeSearch(
   return { ...joined, status: verdict.status, because, outline };
 }
 
-/** Says how many of these clusters have no verdict, and why. Drawn tests are listed as not tested. */
+/** Says how many of these clusters have no verdict, and why. Drawn tests are listed as not tested, and failed starts as excused. */
 function describeUndecided(clusters: readonly ClusterRecord[]): readonly string[] {
   const undecided = clusters.filter(
-    ({ status, whole, wasInterrupted }) => status === "unknown" && !whole && !wasInterrupted,
+    ({ status, whole, end }) => status === "unknown" && !whole && end.kind !== "not-started",
   );
   const [failed, inconclusive] = partition(undecided, ({ summary }) => summary === undefined);
   const describe = (alike: readonly ClusterRecord[], what: string): readonly string[] =>
@@ -134,17 +143,3 @@ const listDeciding = (
   listClustersInOrder(records).filter((one) =>
     missing ? one.status !== "unknown" : deciding.includes(one),
   );
-
-/** A whole search must have each fault that the user's definition says the database survives. */
-export function findUntestedPromise({ test, database }: ResolvedTest): SearchVerdict["missing"] {
-  const { omitted = [], trials = [] } = test.nemesis;
-  const untested = omitted.find(({ what }) =>
-    database.tolerance.survives?.some((one) => one === what),
-  );
-  if (untested === undefined || test.database.isBuiltIn || !trials.includes("all")) {
-    return undefined;
-  }
-
-  const because = `The definition lists ${untested.what} under \`survives\`, but that was not tested: ${untested.why}.`;
-  return { because, nextStep: "a-fault-had-no-effect" };
-}

@@ -3,17 +3,17 @@
 import { readRecordedTest, restoreRecorded } from "../config/recorded.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import { requireValue } from "../core/usage-error.js";
-import { hasReruns } from "../diagnosis/defects.js";
 import { MISSED_LIMIT } from "../diagnosis/signature.js";
 import { describeRunError } from "../harness/worker.js";
+import type { RunSummary } from "../record/cluster.js";
+import { listClusterRecords, type SearchRecord } from "../record/records.js";
+import type { SavedBaseline } from "../record/summary.js";
 import { findBaseline } from "../rerun/baseline.js";
 import { describeMeasured } from "../rerun/confirm.js";
 import { openRerunFile, type RerunFile, type RerunFileOptions } from "../rerun/log-file.js";
 import { describeDefect, type RerunPlan } from "../rerun/policy.js";
 import { createTarget } from "../rerun/target.js";
 import type { ClusterState } from "../search/policy.js";
-import { listClusterRecords, type RunSummary, type SearchRecord } from "../record/records.js";
-import type { SavedBaseline } from "../record/summary.js";
 
 interface Options extends Pick<RerunFileOptions, "out" | "searchId" | "forMs" | "warning"> {
   /** The test of the gate, which has the code of the store. */
@@ -36,7 +36,7 @@ export class FoundDefects {
   /** The reruns of a defect belong to the first run with trials that has shown it. */
   update(records: readonly SearchRecord[], clusters: readonly ClusterState[]): void {
     for (const { summary } of listClusterRecords(records)) {
-      if (summary === undefined || !hasReruns(summary.command)) continue;
+      if (summary?.rerun === undefined) continue;
 
       for (const { violation } of summary.findings) {
         const { signature } = violation;

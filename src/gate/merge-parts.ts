@@ -1,10 +1,9 @@
 /** Joins the results that the parts of a suite, a campaign or reruns have written. It runs nothing. */
 
-import { maxBy, range } from "es-toolkit";
+import { maxBy } from "es-toolkit";
 import { quoteArgument } from "../core/quote-argument.js";
 import { UsageError } from "../core/usage-error.js";
-import { abbreviateList } from "../diagnosis/outline.js";
-import { describeLeftOut, findParts, type LeftOut } from "../record/choose-parts.js";
+import { describeLeftOut, findParts, type LeftOut, listGaps } from "../record/choose-parts.js";
 import { findChangeSince } from "../record/program-state.js";
 import {
   joinSearches,
@@ -12,12 +11,7 @@ import {
   listClusterRecords,
   type SearchRecord,
 } from "../record/records.js";
-import {
-  findDifference,
-  type ResultsFile,
-  type ResultsHeader,
-  type ResultsLine,
-} from "../record/results-file.js";
+import type { ResultsFile, ResultsHeader } from "../record/results-file.js";
 import type { SavedBaseline } from "../record/summary.js";
 import { canConclude, concludeSearch } from "./conclusion.js";
 import type { FinishedSuite } from "./page.js";
@@ -86,28 +80,6 @@ function noteFailure({
 
   // A part that was killed may have found a violation, and not yet have written it into its results.
   return { file, why: file.isFinished ? why : `${why}; unfinished, so it may have failed` };
-}
-
-/** Says why these files are not all parts of one search, each finished and intact. There must be one. */
-export function listGaps(files: readonly ResultsFile<ResultsLine>[]): readonly string[] {
-  const first = files[0]!;
-  const { part, program } = first.header;
-  const finished = new Set(files.flatMap((one) => (one.isFinished ? one.header.part.index : [])));
-  const missing = range(part.count).flatMap((i) => (finished.has(i) ? [] : String(i + 1)));
-  const change = program && findChangeSince(program);
-
-  return [
-    ...files.map(({ dir, header }) => {
-      const difference = findDifference(first.header, header);
-      return difference && `${first.dir} and ${dir} belong to different searches: ${difference}`;
-    }),
-    ...files.map(
-      ({ dir, damaged }) => damaged && `line ${damaged} of the results in ${dir} is damaged`,
-    ),
-    missing.length > 0 &&
-      `of ${part.count} parts, these have not finished: ${abbreviateList(missing, 50)}`,
-    change && `the results may be out of date: ${change}`,
-  ].filter((gap) => typeof gap === "string");
 }
 
 /** Each part runs each search, so their records are judged together. Other tests run in one part only. */

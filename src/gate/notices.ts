@@ -7,8 +7,8 @@ import { join, relative } from "node:path";
 import { wrap } from "../../checker/base/text.js";
 import { ADVICE } from "../diagnosis/advice.js";
 import { type Defect, describeBaseline, describeCount } from "../diagnosis/defects.js";
-import { STORED_COLUMNS } from "../diagnosis/diagnosis-text.js";
 import { capitalize, escapeInvisible, truncate } from "../diagnosis/format.js";
+import { PLAIN_COLUMNS } from "../diagnosis/story-text.js";
 import { RUN_FILES } from "../directory/files.js";
 import type { Attempt } from "./test-result.js";
 
@@ -53,10 +53,10 @@ function describeReason(attempt: EndedAttempt): Notice {
   const reasons = escapeInvisible(outline?.reason || because).split("\n");
   const { nextStep } = outline ?? attempt;
   const advice = nextStep ? [`what now: ${ADVICE[nextStep]}`] : [];
-  const lines = [...reasons, ...advice].flatMap((text) => wrap(text, STORED_COLUMNS));
+  const lines = [...reasons, ...advice].flatMap((text) => wrap(text, PLAIN_COLUMNS));
   return {
     defect: null,
-    title: truncate(reasons[0]!, STORED_COLUMNS),
+    title: truncate(reasons[0]!, PLAIN_COLUMNS),
     lines: [...lines, `reproduce: ${escapeInvisible(command)}`],
   };
 }

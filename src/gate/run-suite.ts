@@ -6,8 +6,8 @@ import type { Validity } from "../../checker/verdict.js";
 import { formatSuiteCommand, type Suite, type SuiteTest } from "../config/suite.js";
 import { completeObserver } from "../core/observer.js";
 import { requireResourcesOfAll } from "../harness/requirements.js";
-import { PAGE_FILES } from "../report/page-summary.js";
 import { openResultsFile } from "../record/results-file.js";
+import { PAGE_FILES } from "../report/page-summary.js";
 import { withRunner } from "../search/workers.js";
 import { type FinishedSuite, writeSuitePage } from "./page.js";
 import { runTest, type TestControls } from "./run-test.js";
@@ -86,11 +86,11 @@ export async function runSelectedSuite(
     {
       ...selected,
       file,
+      note: observer.note,
       tests: selected.named.map(({ index, test }) => ({ ...test, index })),
     },
   );
   const earlier = opened.earlier && interpretLines(opened.earlier);
-  if (earlier !== null) observer.note(`continuing the results in ${dir}`);
 
   await withRunner({ label: resolve(file), signal, output: "inherit" }, async (runner) => {
     for (let [run] = open; run !== undefined && !signal.aborted; [run] = open) {

@@ -16,30 +16,32 @@ import { CLUSTERS_DIR } from "../directory/files.js";
 import type { RunControls } from "../harness/run-controls.js";
 import { describeRunError } from "../harness/worker.js";
 import { addSlowWalks } from "../plan/repeat-walk.js";
-import { isOfReruns, NO_TAKEOVER } from "../rerun/policy.js";
-import type { FinishedRun } from "../run/result.js";
-import type { SearchProgress } from "../search/policy.js";
+import { blamesDefinition, isAbandonedWait } from "../record/cluster.js";
 import {
   keepSettled,
   listClusterRecords,
   listTrialRecords,
   type SearchRecord,
 } from "../record/records.js";
-import { runSearch, type SearchOptions } from "../search/search.js";
 import { joinClusters, summarizeRun } from "../record/summary.js";
+import { isOfReruns, NO_TAKEOVER } from "../rerun/policy.js";
+import type { FinishedRun } from "../run/result.js";
+import { judgeSearch } from "../search/evidence.js";
+import type { SearchProgress } from "../search/policy.js";
+import { recoverRecords } from "../search/resume.js";
+import { runSearch, type SearchOptions } from "../search/search.js";
+import { joinShares } from "../search/shares.js";
 import { limitJobs, type Runner } from "../search/workers.js";
 import { type Conclusion, concludeSearch, describeScope } from "./conclusion.js";
 import { FoundDefects } from "./found-defects.js";
 import { createGatePolicy, describeProgress, type GatePlan } from "./policy.js";
-import { recoverRecords } from "../search/resume.js";
 import type { SelectedSuite, SelectedTest } from "./select-tests.js";
-import { joinShares } from "../search/shares.js";
 import type { SuiteFile, SuiteLine } from "./suite-file.js";
 import {
   type Attempt,
   countsIfInterrupted,
   decideOutcome,
-  describeFailure,
+  describeFailedAttempt,
   shouldRetry,
   type TestResult,
 } from "./test-result.js";
@@ -142,7 +144,7 @@ async function runAttempt(selected: AttemptPlan, context: TestContext): Promise<
     // Another error, such as a database that did not start, refutes no expectation, but no policy
     // accepts it either. The remaining tests still run.
     const because = `the run failed: ${describeRunError(error)}`;
-    return { ...describeFailure(because).attempts[0]!, seed, command, tookMs: took() };
+    return { ...describeFailedAttempt(because, command), seed, tookMs: took() };
   }
 }
 
@@ -173,8 +175,10 @@ async function search(
 
   const onRecord = (record: SearchRecord): void => {
     context.append({ test: test.name, seed, ...record });
-    if (record.kind === "cluster" && record.wasInterrupted && record.wasParked) {
-      context.observer.warning?.(`a cluster was parked: ${record.because}`);
+    if (record.kind === "cluster" && isAbandonedWait(record) && context.signal.aborted) {
+      context.observer.warning?.(
+        `a cluster was parked, so this search can no longer pass: ${record.because}`,
+      );
     }
   };
   const stopped = earlier?.open.filter((record) => record.seed === seed) ?? [];
@@ -223,9 +227,12 @@ async function search(
   });
   if (makesReruns) defects.update(records, []);
 
-  const verdict = policy.judge(records.filter((record) => !isOfReruns(record)));
+  const verdict = judgeSearch(
+    shares,
+    records.filter((record) => !isOfReruns(record)),
+  );
   const isToBlame =
-    verdict.deciding.some(({ isMistake }) => isMistake) || listTrialRecords(records).length === 0;
+    verdict.deciding.some(blamesDefinition) || listTrialRecords(records).length === 0;
   if (mistake !== null && verdict.status === "unknown" && isToBlame) throw mistake;
   return concludeSearch(scope, records, defects.listBaselines(records));
 }
@@ -259,10 +266,10 @@ async function runAlone(
 
   const ended = await run({ ...resolved, written }, { observer });
   const { status, because } = ended.verdict;
-  const hasStalled = reports
-    .slice(resolved.written?.length ?? Infinity)
-    .some((one) => one.hasStalled);
-  if (status === "valid" && hasStalled) throw new Error(NO_TAKEOVER);
+  const ofSlowCopies = reports.slice(resolved.written?.length ?? Infinity);
+  if (status === "valid" && ofSlowCopies.some(({ end }) => end === "stalled")) {
+    throw new Error(NO_TAKEOVER);
+  }
 
   const only = [{ status, because, summary: summarizeRun(ended) }];
   return { ...joinClusters(only, only), status, because };

@@ -4,22 +4,19 @@ import { groupBy } from "es-toolkit";
 import type { TopLevelSpec } from "vega-lite";
 import { countEach } from "../../checker/base/lists.js";
 import { formatCount, formatNumber } from "../../checker/base/text.js";
+import type { ClusterRecord } from "../record/cluster.js";
+import { listClusterRecords, listTrialRecords, type SearchRecord } from "../record/records.js";
+import type { TrialRecord } from "../record/trial.js";
 import { type Html, html } from "../report/chart/html.js";
 import { CHART_CONFIG, renderChart } from "../report/chart/svg-chart.js";
 import { isRerun } from "../rerun/policy.js";
-import {
-  type ClusterRecord,
-  keepSettled,
-  listClusterRecords,
-  listTrialRecords,
-  type SearchRecord,
-  type TrialRecord,
-} from "../record/records.js";
+import type { SearchScope } from "./conclusion.js";
 
 /** The records that one part has of a search. */
 export interface PartRecords {
   /** The number of the part, from 1, or null if the page has only one. */
   readonly part: number | null;
+  readonly scope: Pick<SearchScope, "shares">;
   readonly records: readonly SearchRecord[];
 }
 
@@ -42,29 +39,23 @@ export const RERUNS = "reruns";
 
 /** Lists the clusters of each part in the order in which they started. */
 export function listLanes(parts: readonly PartRecords[]): readonly Lane[] {
-  return parts.flatMap(({ part, records }) => {
-    const settled = keepSettled(records);
-    const trials = groupBy(listTrialRecords(settled), ({ cluster }) => cluster);
-    return listClusterRecords(settled)
+  return parts.flatMap((search) => {
+    const trials = groupBy(listTrialRecords(search.records), ({ cluster }) => cluster);
+    return listClusterRecords(search.records)
       .toSorted((a, b) => a.cluster - b.cluster)
-      .map((cluster) => describeLane(cluster, trials[cluster.cluster] ?? [], part));
+      .map((cluster) => describeLane(cluster, trials[cluster.cluster] ?? [], search));
   });
-}
-
-/** The name of a share is its mix, after the name of its subject if that is not the test itself. */
-function splitShare(share: string): { readonly subject?: string; readonly mix: string } {
-  const [mix, subject] = share.split(": ").toReversed();
-  return { subject, mix: mix! };
 }
 
 function describeLane(
   cluster: ClusterRecord,
   records: readonly TrialRecord[],
-  part: number | null,
+  { part, scope }: PartRecords,
 ): Lane {
+  const findShare = (name?: string) => scope.shares.find((share) => share.name === name);
   const trials = records.flatMap((trial) => {
     const { endedMs, tookMs, share } = trial;
-    const mix = isRerun(trial) ? RERUNS : splitShare(share).mix;
+    const mix = isRerun(trial) ? RERUNS : (findShare(share)?.mix ?? share);
     return endedMs === undefined ? [] : { mix, fromMs: endedMs - tookMs, toMs: endedMs };
   });
 
@@ -72,8 +63,7 @@ function describeLane(
   const { endedMs = 0, tookMs } = cluster;
   const fromMs = tookMs === undefined ? (trials[0]?.fromMs ?? endedMs) : endedMs - tookMs;
 
-  const [first] = records;
-  const subject = first && !isRerun(first) ? splitShare(first.share).subject : undefined;
+  const subject = findShare(records[0]?.share)?.workload;
   const number = `${part === null ? "" : `${part}.`}${cluster.cluster + 1}`;
   const name = subject === undefined ? number : `${subject} ${number}`;
   return { name, cluster, trials, fromMs, toMs: endedMs };

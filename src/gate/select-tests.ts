@@ -7,9 +7,9 @@ import { listSubjects, narrowSearch, narrowTest } from "../config/further-tests.
 import { loadSuite, type Suite, type SuiteTest } from "../config/suite.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import { UsageError } from "../core/usage-error.js";
-import { readSearchFlags, WALKING_TIME } from "../search/flags.js";
 import { findSeedOfPart, type Part, readWantedPart, WHOLE } from "../record/parts.js";
 import { findUnfinished } from "../record/results-file.js";
+import { readSearchFlags, WALKING_TIME } from "../search/flags.js";
 import { type DrawnTests, joinShares } from "../search/shares.js";
 
 /** The options of `kvtest ci` that say what runs. They have not been validated. */

@@ -4,7 +4,8 @@
  */
 
 import { formatCount, formatNumber } from "../../checker/base/text.js";
-import { listClusterRecords, listTrialRecords, type SearchRecord } from "../record/records.js";
+import type { SearchRecord } from "../record/records.js";
+import { weighRecords } from "../record/weigh.js";
 
 /** A defect "could well have been missed" if at least this share of such searches would miss it. */
 export const MISS_SHARE = 0.05;
@@ -22,12 +23,11 @@ export const findMissedRarity = (walks: number): number =>
  * The records may be those of parts that ran side by side.
  */
 export function describeStrength(records: readonly SearchRecord[]): string | undefined {
-  const passed = listClusterRecords(records).filter(
-    ({ status, whole }) => status === "valid" && whole === undefined,
-  );
-  const trials = listTrialRecords(records).filter(
-    (trial) => trial.isWhole && passed.some(({ cluster }) => cluster === trial.cluster),
-  );
+  const trials = weighRecords(records)
+    .trials.filter(
+      ({ worth, cluster }) => worth === "counts" && cluster?.record.whole === undefined,
+    )
+    .map(({ record }) => record);
   const tookMs = records.reduce((ms, { endedMs = 0 }) => Math.max(ms, endedMs), 0);
   if (trials.length === 0 || tookMs === 0) return undefined;
 

@@ -1,6 +1,7 @@
 /** Decides what the verdicts of runs mean for their test, and for the suite. Pure. */
 
 import type { RunVerdict } from "../../checker/judge.js";
+import { type Excuse, joinExcuses } from "../../checker/run/excuses.js";
 import { toValidity, type Validity } from "../../checker/verdict.js";
 import type { SuiteTest } from "../config/suite.js";
 import { hideInCommand } from "../core/secrets.js";
@@ -62,31 +63,41 @@ export function describeFailure(
   command = "npx kvtest ci",
   nextStep: NextStep | null = "the-run-failed",
 ): TestResult {
-  const failure = { outcome: "unknown", because } as const;
-  const attempt = {
-    ...failure,
-    dir: null,
-    otherDirs: [],
-    seed: 0,
-    command: hideInCommand(command),
-    verdict: "unknown",
-    defects: [],
-    violations: [],
-    details: [],
-    logged: [],
-    nextStep,
-    tookMs: 0,
-  } as const;
-  return {
-    ...failure,
-    name,
-    index: 0,
-    expected: "valid",
-    expect: [],
-    flaky: false,
-    attempts: [attempt],
-  };
+  return describeSingleAttempt(name, describeFailedAttempt(because, command, nextStep));
 }
+
+/** The result of something that is no test of a suite, and has had one attempt. */
+export const describeSingleAttempt = (name: string, attempt: Attempt): TestResult => ({
+  name,
+  index: 0,
+  expected: "valid",
+  expect: [],
+  outcome: attempt.outcome,
+  because: attempt.because,
+  flaky: false,
+  attempts: [attempt],
+});
+
+/** An attempt that has left no run to tell of. */
+export const describeFailedAttempt = (
+  because: string,
+  command: string,
+  nextStep: NextStep | null = "the-run-failed",
+): Attempt => ({
+  outcome: "unknown",
+  because,
+  dir: null,
+  otherDirs: [],
+  seed: 0,
+  command: hideInCommand(command),
+  verdict: "unknown",
+  defects: [],
+  violations: [],
+  details: [],
+  logged: [],
+  nextStep,
+  tookMs: 0,
+});
 
 /** Compares the verdict with the expected one. */
 export function decideOutcome(
@@ -120,13 +131,15 @@ export function shouldRetry(
 export const countsIfInterrupted = ({ verdict, outcome }: Attempt): boolean =>
   verdict === "invalid" && outcome === "fail";
 
+/** A result without any test is no pass. */
 export const judgeSuite = (
   results: readonly { readonly outcome: TestOutcome }[],
   isInterrupted: boolean,
 ): Validity =>
   toValidity({
     isViolated: results.some(({ outcome }) => outcome === "fail"),
-    isUndecided: isInterrupted || results.some(({ outcome }) => outcome === "unknown"),
+    isUndecided:
+      isInterrupted || results.length === 0 || results.some(({ outcome }) => outcome === "unknown"),
   });
 
 /** What a test has shown, in a few words, given what its suite expects. */
@@ -145,3 +158,7 @@ export function describeOutline(
 export const listLogged = (attempts: readonly Attempt[]): readonly string[] => [
   ...new Set(attempts.flatMap(({ logged }) => logged)),
 ];
+
+/** Nor does it take back what was excused in that attempt. */
+export const listExcuses = (attempts: readonly Attempt[]): readonly Excuse[] =>
+  joinExcuses(attempts.flatMap(({ outline }) => outline?.excuses ?? []));

@@ -4,18 +4,20 @@ import { existsSync } from "node:fs";
 import { join, relative } from "node:path";
 import { formatCount, formatDuration } from "../../checker/base/text.js";
 import type { Untested } from "../../checker/run/completion.js";
+import { describeExcuse } from "../../checker/run/excuses.js";
 import { describeReached } from "../../checker/run/situations.js";
 import { ADVICE } from "../diagnosis/advice.js";
 import { type Defect, describeBaseline, describeCount, labelDefect } from "../diagnosis/defects.js";
 import { capitalize } from "../diagnosis/format.js";
 import type { Score } from "../diagnosis/scorecard.js";
+import { listParagraphs } from "../diagnosis/story-text.js";
 import { type Content, type Html, html } from "../report/chart/html.js";
 import { renderVerdictIcon } from "../report/chart/verdict-icon.js";
 import { type RenderHeading, renderCoverageOfRuns } from "../report/coverage-section.js";
 import { PAGE_FILES } from "../report/page-summary.js";
 import { isOfReruns } from "../rerun/policy.js";
 import { drawSearch, type Lane, type LaneMark, RERUNS } from "./search-picture.js";
-import { type Attempt, listLogged, type TestResult } from "./test-result.js";
+import { type Attempt, listExcuses, listLogged, type TestResult } from "./test-result.js";
 
 /** A test, and where it is shown. */
 export interface ShownTest {
@@ -38,7 +40,8 @@ export function renderFindings(test: ShownTest): Html {
   const { outcome, attempts } = test.result;
   const attempt = attempts.at(-1)!;
   const { outline, verdict, defects } = attempt;
-  const remarks = [...listLogged(attempts), ...(outline?.notes ?? [])];
+  const excuses = listExcuses(attempts).map((excuse) => `Excused: ${describeExcuse(excuse)}`);
+  const remarks = [...excuses, ...listLogged(attempts), ...(outline?.notes ?? [])];
 
   // A suite may accept an unknown verdict, whose reason is then still shown.
   const needsReason = defects.length === 0 && (outcome !== "pass" || verdict !== "valid");
@@ -79,17 +82,14 @@ function renderAnswer({ name, status, answer, detail }: Score, { verdict }: Atte
   return html`<div><dt>${renderVerdictIcon(status)}${name}</dt><dd class="answer ${status}">${answer}</dd><dd class="note">${isAllowed ? "allowed: " : ""}${detail}</dd></div>`;
 }
 
-/** The line break before a numbered step, before a quoted line of a log, or before an empty line. */
-const PARAGRAPH_BREAK = /\n(?= ?\d+\. | {1,2}\S|\n)/;
-
 function renderDefect(defect: Defect, place: number, test: ShownTest): Html {
-  const { title, story, baseline, dir, command } = defect;
+  const { title, text, baseline, dir, command } = defect;
   const heading = html`<span class="invalid">${labelDefect(place)}.</span> ${capitalize(title)}`;
   // A narrow screen has no room for the columns of a story, and wraps each of its paragraphs anew.
-  const paragraphs = story.join("\n").trimEnd().split(PARAGRAPH_BREAK);
+  const paragraphs = listParagraphs(text).map((lines) => lines.join("\n"));
   return html`<article class="finding" id="${test.id}-${place}">
 <header>${test.renderHeading(heading)}<span class="note">${describeCount(defect)}</span></header>
-<div class="lines" tabindex="0" role="group" aria-label="Story">${paragraphs.map((text) => html`<div>${text}</div>`)}</div>
+<div class="lines" tabindex="0" role="group" aria-label="Story">${paragraphs.map((paragraph) => html`<div>${paragraph}</div>`)}</div>
 <div>${baseline ? html`<p>${describeBaseline(baseline)}</p>` : null}
 ${renderReportLink(dir, test.pageDir)}
 <p class="note">To reproduce it, or to confirm a fix:</p><pre tabindex="0">${command}</pre></div>

@@ -4,6 +4,8 @@
  */
 
 import { minBy, sumBy } from "es-toolkit";
+import { listTrialRecords } from "../record/records.js";
+import { isNeeded, type JobLabel } from "../record/trial.js";
 import {
   createRerunPolicy,
   isOfReruns,
@@ -11,9 +13,8 @@ import {
   nameRerunShare,
   type RerunPlan,
 } from "../rerun/policy.js";
-import { findTrialTime, type Job, type Scheduler, type SearchState } from "../search/policy.js";
-import { type JobLabel, listTrialRecords } from "../record/records.js";
-import { isNeeded, TRIAL_MIN_MS, USUAL_TRIAL_MS } from "../search/next-job.js";
+import { TRIAL_MIN_MS, USUAL_TRIAL_MS } from "../search/next-job.js";
+import { findTrialTime, type Job, type Policy, type SearchState } from "../search/policy.js";
 
 /**
  * From the first failure on, the search for further defects and the reruns of each known one get equal
@@ -21,7 +22,7 @@ import { isNeeded, TRIAL_MIN_MS, USUAL_TRIAL_MS } from "../search/next-job.js";
  *
  * @param listPlans gives the reruns of the defects that are known so far
  */
-export const addReruns = (search: Scheduler, listPlans: () => readonly RerunPlan[]): Scheduler => ({
+export const addReruns = (search: Policy, listPlans: () => readonly RerunPlan[]): Policy => ({
   next(state) {
     const { asking } = state;
     const plans = extendTime(listPlans(), state).filter(

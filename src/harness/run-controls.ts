@@ -28,7 +28,7 @@ export interface RunControls
   /**
    * The command line that repeats the run, for its report. The default is a command with `--like`.
    */
-  readonly command?: string;
+  readonly command?: RunOptions["command"];
   /**
    * For a cluster of a search: chooses its next trial. By default it follows the plan of the test.
    */

@@ -66,7 +66,7 @@ async function runWithDirectory(
     out = "runs",
     signal = new AbortController().signal,
     observer: given,
-    command = formatLikeCommand(resolved),
+    command = { start: formatRunCommand(resolved) },
     pickTrial,
     makeRoom,
     ...rest
@@ -128,7 +128,7 @@ async function runWithDirectory(
         out,
         command,
         // The start of the command that repeats a trial of this run, for the advice in its report.
-        like: canRepeatTrials(resolved) ? formatLikeCommand(resolved) : undefined,
+        rerunStart: canRepeatTrials(resolved) ? formatRunCommand(resolved) : undefined,
         allowUntested: allowsUntested(resolved),
         observer,
         hosts,
@@ -179,8 +179,8 @@ function formatRerun(resolved: ResolvedTest): string | undefined {
   return `${SEED_VARIABLE}=${resolved.test.seed} ${words.map(quoteArgument).join(" ")}`;
 }
 
-/** The beginning of the command that repeats a run. The run adds its directory. */
-export function formatLikeCommand({ test, loaded: { origin, options } }: ResolvedTest): string {
+/** The command that repeats a run, up to its `--like`. */
+export function formatRunCommand({ test, loaded: { origin, options } }: ResolvedTest): string {
   const file = typeof origin?.database === "string" ? origin.database : undefined;
   const { dbBin, dbImage, hosts, via } = options;
   const words = formatOptions({
@@ -190,7 +190,7 @@ export function formatLikeCommand({ test, loaded: { origin, options } }: Resolve
     hosts,
     via,
   });
-  return ["npx kvtest run", ...words.map(quoteArgument), "--like"].join(" ");
+  return ["npx kvtest run", ...words.map(quoteArgument)].join(" ");
 }
 
 const CANNOT_MOVE: Obstacle = {

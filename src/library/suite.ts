@@ -1,12 +1,12 @@
 /** The library's form of `kvtest ci`. */
 
+import type { Excuse } from "../../checker/run/excuses.js";
 import type { Validity } from "../../checker/verdict.js";
 import { UsageError } from "../core/usage-error.js";
 import type { Defect, SuiteViolation } from "../diagnosis/defects.js";
 import type { EndedSuite, SuiteDisplay } from "../gate/run-suite.js";
 import type { SelectedSuite } from "../gate/select-tests.js";
-import type { TestResult } from "../gate/test-result.js";
-import { listLogged } from "../gate/test-result.js";
+import { listExcuses, listLogged, type TestResult } from "../gate/test-result.js";
 import type { Duration } from "../option.js";
 import { makeCall } from "./calls.js";
 import { type CallOptions, requireKnownOptions, requireUnits } from "./options.js";
@@ -50,6 +50,8 @@ export interface SuiteTestResult extends Scored {
   readonly defects: readonly Defect[];
   /** The first violation of each of those. */
   readonly violations: readonly SuiteViolation[];
+  /** The crashes, wrong answers, hangs and answers that did not count in any attempt, by their reasons. */
+  readonly excuses: readonly Excuse[];
   /** The stories of its defects, and failures in logs, as lines. */
   readonly details: readonly string[];
   /** Its run directories, for `inspectRun`. The first has the worst verdict. */
@@ -157,6 +159,7 @@ function describeTest({ name, outcome, because, flaky, attempts }: TestResult): 
     flaky,
     defects,
     violations,
+    excuses: listExcuses(attempts),
     details: [...details, ...listLogged(attempts)],
     dirs,
     command,

@@ -38,13 +38,25 @@ import {
 import { upgradeEachNode } from "./named-trials.js";
 import { createNumbering } from "./written-plan.js";
 
+/**
+ * Why a trial is drawn.
+ *
+ * - situation: a pass needs the situation of its share, so it begins with the steps for that.
+ * - effect: a pass needs only the effect of a fault from it.
+ * - candidate: it is drawn freely, but counts for a pass if it reaches the situation that its share lacks.
+ * - search: it only looks for defects.
+ */
+export const TRIAL_PURPOSES = ["situation", "effect", "candidate", "search"] as const;
+
 /** Which trial of a share is drawn. */
-export interface TrialRequest extends Omit<WalkRequest, "mix"> {
+export interface TrialRequest extends Omit<WalkRequest, "mix" | "isAimed"> {
+  /** Default: search. */
+  readonly purpose?: (typeof TRIAL_PURPOSES)[number];
   /** Whether this trial has run before, and left its cluster without a verdict. */
   readonly isRepeated?: boolean;
-  /** Set on a drawn trial while its share lacks its situation. It counts for a pass if it reaches that. */
-  readonly mayCount?: boolean;
 }
+
+type DrawRequest = Omit<TrialRequest, "purpose"> & Pick<WalkRequest, "isAimed">;
 
 export interface Share extends Partial<Pick<AllowedMix, "hasShortWalk" | "isDrawnFirst">> {
   readonly name: string;
@@ -54,7 +66,7 @@ export interface Share extends Partial<Pick<AllowedMix, "hasShortWalk" | "isDraw
   readonly situation?: SituationId;
   /** The faults whose effect a pass needs, as `listEffects` names them. Its trials can have them. */
   readonly effects: readonly string[];
-  readonly draw: (cast: Cast, request: TrialRequest) => Trial;
+  readonly draw: (cast: Cast, request: DrawRequest) => Trial;
 }
 
 const TAKEOVERS = "takeovers";
@@ -173,10 +185,11 @@ function shareLoad(input: PlanInput, ofSteps: readonly string[]): readonly Share
 export function drawTrial(
   input: PlanInput,
   share: Share,
-  { failover, ...request }: TrialRequest & Pick<Measured, "failover">,
+  { failover, purpose, ...request }: TrialRequest & Pick<Measured, "failover">,
 ): Trial {
-  const trial = share.draw(createCast(input, { leader: null, failover }), request);
-  const isChecked = request.isAimed === true || request.mayCount === true;
+  const isAimed = purpose === "situation";
+  const trial = share.draw(createCast(input, { leader: null, failover }), { ...request, isAimed });
+  const isChecked = isAimed || purpose === "candidate";
   return isChecked && share.situation ? { ...trial, aims: [share.situation] } : trial;
 }
 
@@ -209,7 +222,7 @@ export function createSearchPlan(input: PlanInput, problems: string[]): Plan {
     async *trials() {
       const number = createNumbering();
       for (const share of shares) {
-        yield number(drawTrial(input, share, { number: 0, isAimed: true }));
+        yield number(drawTrial(input, share, { number: 0, purpose: "situation" }));
       }
       return [];
     },

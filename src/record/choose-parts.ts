@@ -4,10 +4,9 @@
  */
 
 import { existsSync } from "node:fs";
-import { memoize, sortBy, uniqBy } from "es-toolkit";
+import { memoize, range, sortBy, uniqBy } from "es-toolkit";
 import { addTo } from "../../checker/base/lists.js";
 import { UsageError } from "../core/usage-error.js";
-import { readVersionOfKvtest } from "../core/version.js";
 import { escapeInvisible } from "../diagnosis/format.js";
 import { abbreviateList } from "../diagnosis/outline.js";
 import { findChangeSince } from "./program-state.js";
@@ -69,11 +68,7 @@ export function findParts<Line extends ResultsLine>(
   const read = dirs.flatMap((dir) => readResultsFile<Line>(dir) ?? []);
   const unreadable = dirs.filter((dir) => !read.some((file) => file.dir === dir));
 
-  const version = readVersionOfKvtest();
-  const refuse: Objection = (header) =>
-    header.version === version
-      ? wanted.refuse(header)
-      : `results of kvtest ${header.version}, not ${version}`;
+  const { refuse } = wanted;
   const problems = absent.map((path) => `${path}: no such file or directory`);
   if (read.every(({ header }) => refuse(header) !== null)) {
     problems.push(...read.map(({ dir, header }) => `${dir}: ${refuse(header)}`));
@@ -186,4 +181,26 @@ export function describeLeftOut(leftOut: readonly LeftOut<Candidate>[]): string 
     ([why, dirs]) => `${abbreviateList(dirs, FOLDER_COLUMNS)} (${why})`,
   );
   return groups.length === 0 ? null : escapeInvisible(`left out: ${groups.join("; ")}`);
+}
+
+/** Says why these files are not all parts of one search, each finished and intact. There must be one. */
+export function listGaps(files: readonly ResultsFile<ResultsLine>[]): readonly string[] {
+  const first = files[0]!;
+  const { part, program } = first.header;
+  const finished = new Set(files.flatMap((one) => (one.isFinished ? one.header.part.index : [])));
+  const missing = range(part.count).flatMap((i) => (finished.has(i) ? [] : String(i + 1)));
+  const change = program && findChangeSince(program);
+
+  return [
+    ...files.map(({ dir, header }) => {
+      const difference = findDifference(first.header, header);
+      return difference && `${first.dir} and ${dir} belong to different searches: ${difference}`;
+    }),
+    ...files.map(
+      ({ dir, damaged }) => damaged && `line ${damaged} of the results in ${dir} is damaged`,
+    ),
+    missing.length > 0 &&
+      `of ${part.count} parts, these have not finished: ${abbreviateList(missing, 50)}`,
+    change && `the results may be out of date: ${change}`,
+  ].filter((gap) => typeof gap === "string");
 }

@@ -1,13 +1,16 @@
 /** Identifies the program that a search tests, so that its results are never taken for those of another. */
 
 import { createHash } from "node:crypto";
-import { existsSync, readdirSync, readFileSync, statSync } from "node:fs";
+import { existsSync, lstatSync, readdirSync, readFileSync, readlinkSync, statSync } from "node:fs";
 import { hostname } from "node:os";
-import { join, relative, resolve } from "node:path";
-import { attempt } from "es-toolkit";
+import { dirname, join, relative, resolve } from "node:path";
+import { attempt, partition } from "es-toolkit";
 import { execaSync } from "execa";
 import * as z from "zod";
 import type { ConfiguredDatabase } from "../core/database.js";
+import { RUN_FILES } from "../directory/files.js";
+import { stampFile } from "../directory/programs.js";
+import { RESULTS_FILE } from "./records.js";
 
 const digests = z.record(z.string(), z.string());
 
@@ -20,11 +23,19 @@ export const programStateSchema = z.object({
    */
   sources: digests,
   /**
-   * Digests of the files that start commands name. Every machine may have built its own, so they
-   * count only on `host`.
+   * Digests of the files that start commands name. Every checkout may have built its own, so the parts
+   * of a search are compared by them only within one.
    */
   programs: digests,
+  /** Digests of the programs that the nodes were seen to run, and of the other files in the working directory. */
+  inputs: digests.optional(),
+  /** The files there into which a process was writing, as a shell does that keeps the output of kvtest. */
+  outputs: z.array(z.string()).readonly().optional(),
+  /** As `RunningPrograms`. They are known only once a cluster has run, and are not stored with this. */
+  running: digests.optional(),
   host: z.string(),
+  /** Tells this copy of the working directory from those on other machines with the same host name. */
+  checkout: z.string().optional(),
   /** The working directory on that host. */
   folder: z.string(),
 });
@@ -37,11 +48,22 @@ const SKIPPED_FOLDER = /^(\..*|node_modules|runs|target|__pycache__)$/;
 /** Outside of a repository the working directory may be anything, such as a home directory. */
 const FOLDERS_MAX = 500;
 
-/** @param results folders with results of kvtest. The files of nodes in them are no source. */
+/** A store gets its options from such files, so one that appears or vanishes is a change. */
+const OPTIONS = /(?:^|\/)\.env(?:\.\w+)?$|\.(?:env|json|ini|cfg|properties)$/;
+/** What tools write about a test. A store does not read it. */
+const REPORT = /\.(?:log|out|err|xml|html|jsonl|md)$/;
+/** A larger input is known by its size and its time, because it may be data of any size. */
+const DIGESTED_BYTES_MAX = 2 ** 20;
+
+/**
+ * @param results folders with results of kvtest. The files of nodes in them are no source.
+ * @param seen the programs that the nodes were seen to run
+ */
 export function readProgramState(
   databases: readonly Pick<ConfiguredDatabase, "listFiles">[],
   suite: string,
   results: readonly string[] = [],
+  seen: readonly string[] = [],
 ): ProgramState {
   const commit = git(".", "rev-parse", "HEAD");
   const list = (...args: readonly string[]): readonly string[] =>
@@ -56,18 +78,28 @@ export function readProgramState(
   else if (commit === null) uncommitted = listFiles(".");
   else uncommitted = list("ls-files", "-z", "--others", "--exclude-standard");
 
-  const isSource = (file: string): boolean => {
+  const isOfStore = (file: string): boolean => {
     const folders = file.split("/").slice(0, -1);
     const isResult = results.some(
       (dir) => resolve(file).startsWith(join(resolve(dir), "/")) && resolve(dir) !== process.cwd(),
     );
-    return SOURCE.test(file) && !isResult && !folders.some((name) => SKIPPED_FOLDER.test(name));
+    return !isResult && !folders.some((name) => SKIPPED_FOLDER.test(name));
   };
   const sources = [
     ...(isFile(suite) ? [relative(".", suite)] : []),
     ...(commit === null ? [] : listChangedFiles(".")),
-    ...uncommitted.filter(isSource),
+    ...uncommitted.filter((file) => isOfStore(file) && SOURCE.test(file)),
   ];
+
+  // Git ignores `.env` and what was built. Only the top of an ignored folder is known to be small.
+  const ignored = isPartOfKvtest
+    ? []
+    : list("ls-files", "-z", "--others", "--ignored", "--exclude-standard", "--directory");
+  const others = [...uncommitted, ...ignored]
+    .filter((file) => isOfStore(file) && !REPORT.test(file) && !sources.includes(file))
+    .filter((file) => !isInResults(file) && lstatSync(file, { throwIfNoEntry: false })?.isFile());
+  const written = others.length === 0 ? new Set<string>() : listFilesBeingWritten();
+  const [outputs, inputs] = partition(others, (file) => written.has(resolve(file)));
 
   const programs = databases.flatMap((database) => database.listFiles?.() ?? []).filter(isFile);
   const digestAll = (files: readonly string[]) =>
@@ -76,31 +108,105 @@ export function readProgramState(
     commit,
     sources: digestAll(sources),
     programs: digestAll(programs),
+    inputs: {
+      ...Object.fromEntries(inputs.map((file) => [file, digestInput(file)])),
+      ...digestAll(seen),
+    },
+    outputs,
     host: hostname(),
+    checkout: identifyCheckout("."),
     folder: process.cwd(),
   };
 }
 
-/** How two states differ, in words; null: they are the same program. */
-export function compareProgramStates(a: ProgramState, b: ProgramState): string | null {
-  if (a.commit !== b.commit) return `commit ${shortCommit(a.commit)}, not ${shortCommit(b.commit)}`;
-  const fields = a.host === b.host ? (["sources", "programs"] as const) : (["sources"] as const);
-  const changed = fields.flatMap((field) =>
-    Object.keys({ ...a[field], ...b[field] }).filter((file) => a[field][file] !== b[field][file]),
-  );
-  return changed[0] === undefined ? null : `${changed[0]} has changed`;
+/** Whether the file is in the folder of a run or a search, whichever `--out` that had. */
+function isInResults(file: string): boolean {
+  const folder = dirname(file);
+  if (folder === "." || folder === file) return false;
+  const marks = [RESULTS_FILE, RUN_FILES.faults];
+  return marks.some((mark) => existsSync(join(folder, mark))) || isInResults(folder);
 }
+
+/** The files that the processes of this user have open for writing. */
+function listFilesBeingWritten(): ReadonlySet<string> {
+  const list = (folder: string): readonly string[] => attempt(() => readdirSync(folder))[1] ?? [];
+  const descriptors = list("/proc")
+    .filter((name) => /^\d+$/.test(name))
+    .flatMap((pid) => list(`/proc/${pid}/fd`).map((fd) => `/proc/${pid}/fd/${fd}`));
+  // The link of a descriptor has the rights with which that was opened.
+  const readIfWritable = (link: string): readonly string[] =>
+    attempt(() => (lstatSync(link).mode & 0o200 ? [readlinkSync(link)] : []))[1] ?? [];
+  return new Set(descriptors.flatMap(readIfWritable));
+}
+
+/** The runners of GitHub have one image, with one host name, and each has a name of its own. */
+function identifyCheckout(folder: string): string {
+  const [, status] = attempt(() => statSync(folder));
+  const facts = [hostname(), process.env["RUNNER_NAME"], status?.ino, status?.birthtimeMs];
+  return createHash("sha256").update(JSON.stringify(facts)).digest("hex").slice(0, 16);
+}
+
+const isSameCheckout = (a: ProgramState, b: Pick<ProgramState, "host" | "checkout">): boolean =>
+  a.host === b.host && (a.checkout ?? b.checkout) === (b.checkout ?? a.checkout);
+
+type Digests = ProgramState["sources"];
+
+/** The files that differ, or that only one side has. */
+const listDifferent = (a: Digests, b: Digests): readonly string[] =>
+  Object.keys({ ...a, ...b }).filter((file) => a[file] !== b[file]);
+
+/** The files that both sides have, and that differ. */
+const listEdited = (a: Digests = {}, b: Digests = {}): readonly string[] =>
+  Object.keys(a).filter((file) => Object.hasOwn(b, file) && a[file] !== b[file]);
+
+const describeChange = ([file]: readonly string[]): string | null =>
+  file === undefined ? null : `${file} has changed`;
+
+const compareSources = (a: ProgramState, b: ProgramState): string | null =>
+  a.commit === b.commit
+    ? describeChange(listDifferent(a.sources, b.sources))
+    : `commit ${shortCommit(a.commit)}, not ${shortCommit(b.commit)}`;
+
+/** How the programs of two parts of a search differ, in words; null: they are the same program. */
+export function compareParts(a: ProgramState, b: ProgramState): string | null {
+  const edited = listEdited(a.inputs, b.inputs);
+  // Other checkouts have built their own programs, but must have had the same options.
+  const changed = isSameCheckout(a, b)
+    ? [...listDifferent(a.programs, b.programs), ...listEdited(a.running, b.running), ...edited]
+    : edited.filter((file) => OPTIONS.test(file));
+  return compareSources(a, b) ?? describeChange(changed);
+}
+
+/** Says what has changed since `then`, so that its results cannot go on `now`. Returns null if nothing has. */
+export function findChangeBeforeGoingOn(then: ProgramState, now: ProgramState): string | null {
+  const outputs = [...(then.outputs ?? []), ...(now.outputs ?? [])];
+  const options = then.inputs && now.inputs ? listDifferent(then.inputs, now.inputs) : [];
+  const changed = [
+    ...(then.host === now.host ? listDifferent(then.programs, now.programs) : []),
+    ...listEdited(then.inputs, now.inputs),
+    ...options.filter((file) => OPTIONS.test(file) && !outputs.includes(file)),
+    ...listRebuilt(then),
+  ];
+  return compareSources(then, now) ?? describeChange(changed);
+}
+
+/** The programs that the nodes have run, and that are now other files. */
+const listRebuilt = ({ running = {} }: ProgramState): readonly string[] =>
+  Object.keys(running).filter((file) => (stampFile(file) ?? running[file]) !== running[file]);
 
 /**
  * Says how the program differs from a recorded state, or returns null if it does not. It is looked for
  * where it was tested. Elsewhere the working directory may have only some of its files, or none.
  */
 export function findChangeSince(state: ProgramState): string | null {
-  const isOnHost = state.host === hostname();
-  const isInPlace = isOnHost && existsSync(state.folder);
+  const isInPlace = state.host === hostname() && existsSync(state.folder);
+  const isOwn = isSameCheckout(state, {
+    host: hostname(),
+    checkout: identifyCheckout(state.folder),
+  });
   const folder = isInPlace ? state.folder : ".";
 
-  const files = Object.entries({ ...state.sources, ...(isOnHost ? state.programs : {}) });
+  const files = Object.entries({ ...state.sources, ...(isOwn ? state.programs : {}) });
   for (const [file, recorded] of files) {
     const current = digest(resolve(folder, file));
     const mayBeMissing = !isInPlace || !Object.hasOwn(state.sources, file);
@@ -109,7 +215,12 @@ export function findChangeSince(state: ProgramState): string | null {
     }
   }
 
-  if (state.commit === null) return null;
+  const inputs = Object.entries(isOwn ? (state.inputs ?? {}) : {})
+    .filter(([file, recorded]) => ![recorded, MISSING].includes(digestInput(resolve(folder, file))))
+    .map(([file]) => file);
+  const change = describeChange([...inputs, ...(isOwn ? listRebuilt(state) : [])]);
+  if (change !== null || state.commit === null) return change;
+
   // The folder comes from a file that anyone may have written, and git can start programs there.
   if (!`${process.cwd()}/`.startsWith(join(resolve(folder), "/"))) {
     return `they were not compared with their repository; merge them in ${folder}`;
@@ -156,6 +267,11 @@ const digest = (file: string): string =>
   (isFile(file)
     ? attempt(() => createHash("sha256").update(readFileSync(file)).digest("hex").slice(0, 16))[1]
     : null) ?? MISSING;
+
+const digestInput = (file: string): string =>
+  (attempt(() => statSync(file).size)[1] ?? 0) > DIGESTED_BYTES_MAX
+    ? (stampFile(file) ?? MISSING)
+    : digest(file);
 
 const git = (cwd: string, ...args: readonly string[]): string | null =>
   attempt(() => execaSync("git", args, { cwd }).stdout)[1];

@@ -19,24 +19,37 @@ import {
 } from "node:fs";
 import { dirname, join } from "node:path";
 import { isDeepStrictEqual } from "node:util";
-import { pick } from "es-toolkit";
+import { attempt, pick } from "es-toolkit";
 import * as z from "zod";
-import { parseJson } from "../../checker/base/json.js";
+import { isObject, parseJson } from "../../checker/base/json.js";
+import { FORMAT } from "../core/format.js";
 import { readInput } from "../core/inputs.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import { hideInOptions } from "../core/secrets.js";
+import { UsageError } from "../core/usage-error.js";
 import { readVersionOfKvtest } from "../core/version.js";
 import { createDirectory, formatRunId } from "../directory/create-run.js";
+import { CLUSTERS_DIR } from "../directory/files.js";
+import { type RunningPrograms, readPrograms } from "../directory/programs.js";
+import { refuseLaterFormat } from "../upgrade/formats.js";
+import { upgradeResults } from "../upgrade/results.js";
 import { PARTS_MAX, type Part, WHOLE } from "./parts.js";
-import { compareProgramStates, programStateSchema, readProgramState } from "./program-state.js";
+import {
+  compareParts,
+  findChangeBeforeGoingOn,
+  programStateSchema,
+  readProgramState,
+} from "./program-state.js";
 import { RESULTS_FILE } from "./records.js";
+import { lineSchema } from "./schemas.js";
 
 const headerSchema = z.object({
   kind: z.literal("header"),
+  format: z.literal(FORMAT),
   version: z.string(),
   startedAt: z.string(),
   /** What has written the file, such as "sweep". It decides which kinds of lines follow. */
-  writer: z.string().optional(),
+  writer: z.string(),
   /** The folder of the file, as the paths in it begin. */
   dir: z.string(),
   /** The suite file, as the user named it. */
@@ -80,29 +93,48 @@ export interface ResultsFile<Line extends ResultsLine> {
 }
 
 /**
- * Reads the results in a folder. Returns null if they have no header. The checksums show that kvtest
- * has written the other lines, so those are not validated field by field.
+ * Reads the results in a folder, in today's format. Returns null if they have no header.
+ *
+ * @throws UsageError if a later release has written them
  */
 export function readResultsFile<Line extends ResultsLine>(dir: string): ResultsFile<Line> | null {
-  const read = readResults(join(dir, RESULTS_FILE));
-  const header = headerSchema.safeParse(read.lines[0]).data;
-  if (header === undefined) return null;
+  const file = join(dir, RESULTS_FILE);
+  const read = readResults(file);
+  const [first, ...others] = read.lines;
+  const refusal = refuseLaterFormat(first);
+  if (refusal !== null) throw new UsageError("cannot read the results:", [`${file}: ${refusal}`]);
+  if (!isObject(first)) return null;
+
+  const readSweep = () => parseJson(attempt(() => readInput(join(dir, "sweep.json")))[1] ?? "");
+  const upgraded = upgradeResults(first, others.filter(isObject), readSweep);
+  const stored = headerSchema.safeParse(upgraded.header).data;
+  if (stored === undefined) return null;
 
   // The folder may have been moved. Its texts must not control a terminal.
   const revise = (_: string, value: unknown): unknown =>
     typeof value === "string"
-      ? value.replaceAll(header.dir, () => dir).replace(CONTROLS, "")
+      ? value.replaceAll(stored.dir, () => dir).replace(CONTROLS, "")
       : value;
-  const intact = read.lines.filter((line) => line !== undefined);
-  const lines = JSON.parse(JSON.stringify(intact), revise) as readonly Line[];
+  const revised = JSON.parse(JSON.stringify(upgraded.lines), revise) as readonly Line[];
+  const areValid = revised.map((line) => lineSchema.safeParse(line).success);
+  const lines = revised.filter((_, i) => areValid[i]);
 
+  const program = stored.program && { ...stored.program, running: listRunningPrograms(dir) };
+  const invalid = areValid.indexOf(false);
   return {
-    header,
+    header: { ...stored, program },
     dir,
-    lines: lines.filter(({ kind }) => kind !== "header" && kind !== "end"),
-    isFinished: !read.isTorn && lines.at(-1)!.kind === "end",
-    damaged: read.lines.indexOf(undefined) + 1 || null,
+    lines: lines.filter(({ kind }) => kind !== "end"),
+    isFinished: !read.isTorn && lines.at(-1)?.kind === "end",
+    damaged: read.lines.indexOf(undefined) + 1 || (invalid < 0 ? null : invalid + 2),
   };
+}
+
+/** What the nodes of the clusters in this folder of results have run. */
+function listRunningPrograms(dir: string): RunningPrograms {
+  const clusters = join(dir, CLUSTERS_DIR);
+  const names = existsSync(clusters) ? readdirSync(clusters) : [];
+  return Object.assign({}, ...names.map((name) => readPrograms(join(clusters, name))));
 }
 
 const CONTROLS = /[^\P{Cc}\n]/gu;
@@ -121,6 +153,8 @@ export function findResultFolders(path: string): readonly string[] {
 
 /** What a command is about to run. */
 interface Planned extends Pick<ResultsHeader, "file" | "seed" | "options"> {
+  /** Learns what becomes of the unfinished results of the same part. */
+  readonly note: (text: string) => void;
   /** Null if the work is not divided. */
   readonly part: Part | null;
   readonly tests: readonly (Omit<ResultsHeader["tests"][number], "database" | "faults"> & {
@@ -147,11 +181,12 @@ export function openResultsFile<Line extends ResultsLine>(
   name: string,
   planned: Planned,
 ): OpenResults<Line> {
-  const { file, seed, options, part, tests } = planned;
+  const { file, seed, options, part, tests, note } = planned;
   const startedAt = new Date();
   const databases = tests.map(({ resolved }) => resolved.database);
   const wanted: ResultsHeader = {
     kind: "header",
+    format: FORMAT,
     version: readVersionOfKvtest(),
     startedAt: startedAt.toISOString(),
     writer: name,
@@ -169,8 +204,14 @@ export function openResultsFile<Line extends ResultsLine>(
   };
 
   const found = part && findUnfinished<Line>(out, name, part);
-  const isSame = found?.header.seed === seed && findDifference(found.header, wanted) === null;
-  const earlier = isSame ? found : null;
+  const isSameSearch =
+    found?.header.seed === seed && findOtherSearch(found.header, wanted) === null;
+  const change = isSameSearch
+    ? findChangeBeforeGoingOn(found.header.program!, wanted.program!)
+    : null;
+  const earlier = isSameSearch && change === null ? found : null;
+  if (change !== null) note(`the results in ${found!.dir} are not continued: ${change}`);
+  if (earlier !== null) note(`continuing the results in ${earlier.dir}`);
   const id = `${formatRunId(startedAt)}-${nameFolder(name, part ?? WHOLE)}`;
   const dir = earlier?.dir ?? join(out, createDirectory(out, id));
   const header = earlier?.header ?? { ...wanted, dir };
@@ -196,13 +237,16 @@ export function findUnfinished<Line extends ResultsLine>(
     .filter((dir) => lstatSync(join(dir, RESULTS_FILE), { throwIfNoEntry: false })?.isFile())
     .sort()
     .at(-1);
-  const file = latest === undefined ? null : readResultsFile<Line>(latest);
+  const file = latest === undefined ? null : attempt(() => readResultsFile<Line>(latest))[1];
   const canGoOn = file?.header.program && !file.isFinished && file.damaged === null;
   return canGoOn && isDeepStrictEqual(file.header.part, part) ? file : null;
 }
 
 /** Says why two headers are not those of the same search, or returns null. Seeds may differ. */
-export function findDifference(a: ResultsHeader, b: ResultsHeader): string | null {
+export const findDifference = (a: ResultsHeader, b: ResultsHeader): string | null =>
+  findOtherSearch(a, b) ?? (a.program && b.program ? compareParts(a.program, b.program) : null);
+
+function findOtherSearch(a: ResultsHeader, b: ResultsHeader): string | null {
   const differ = (what: string, one: unknown, other: unknown): string | null =>
     isDeepStrictEqual(one, other) ? null : `${what} ${String(one)}, not ${String(other)}`;
   const listNames = ({ tests }: ResultsHeader) => tests.map(({ name }) => name);
@@ -210,8 +254,7 @@ export function findDifference(a: ResultsHeader, b: ResultsHeader): string | nul
     differ("kvtest", a.version, b.version) ??
     differ("number of parts", a.part.count, b.part.count) ??
     differ("options", a.options.join(" "), b.options.join(" ")) ??
-    differ("tests", listNames(a), listNames(b)) ??
-    (a.program && b.program ? compareProgramStates(a.program, b.program) : null)
+    differ("tests", listNames(a), listNames(b))
   );
 }
 

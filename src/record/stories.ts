@@ -2,12 +2,7 @@
 
 import { sortBy } from "es-toolkit";
 import type { Defect } from "../diagnosis/defects.js";
-import {
-  formatLogLines,
-  joinShortText,
-  type ShortText,
-  STORED_COLUMNS,
-} from "../diagnosis/diagnosis-text.js";
+import { formatStory, type StoryText } from "../diagnosis/story-text.js";
 import { type LogForms, listHints, listLogForms } from "../directory/log-contrast.js";
 
 /** A run of a cluster that has a verdict. */
@@ -20,18 +15,17 @@ export interface JudgedCluster {
   readonly failures: readonly {
     readonly signature: string;
     readonly title: string;
-    readonly text: ShortText;
+    readonly text: StoryText;
   }[];
 }
 
-export const measureStory = ({ steps, conclusion }: ShortText): number =>
-  steps.length + conclusion.length;
+export const measureStory = (text: StoryText): number => formatStory(text).length;
 
 /** Gives the shortest story that has this signature, which at least one of the clusters must have. */
 export function explainDefect(
   signature: string,
   clusters: readonly JudgedCluster[],
-): Pick<Defect, "title" | "story" | "dir"> {
+): Pick<Defect, "title" | "text" | "dir"> {
   const failed = clusters.flatMap((cluster) => {
     const failure = cluster.failures.find((one) => one.signature === signature);
     return failure ? { ...failure, cluster } : [];
@@ -44,14 +38,12 @@ export function explainDefect(
 
   // A story that quotes an error needs no hint.
   const healthy = clusters.filter(({ failures }) => failures.length === 0);
-  if (text.hasExcerpt || dir === null || healthy.length === 0) {
-    return { title, story: joinShortText(text), dir };
-  }
+  if (text.excerpt !== null || dir === null || healthy.length === 0) return { title, text, dir };
 
   const ofFailed = failed.map((one) => readForms(one.cluster));
-  const hints = formatLogLines(listHints(dir, ofFailed, healthy.map(readForms)), STORED_COLUMNS);
+  const lines = listHints(dir, ofFailed, healthy.map(readForms));
   const heading = `Logged only by the clusters that failed (${failed.length} of ${failed.length + healthy.length} compared):`;
-  return { title, story: joinShortText(text, hints.length === 0 ? [] : [heading, ...hints]), dir };
+  return { title, text: lines.length === 0 ? text : { ...text, hints: { heading, lines } }, dir };
 }
 
 const readForms = ({ dir, logForms }: JudgedCluster): LogForms =>

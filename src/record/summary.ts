@@ -1,8 +1,10 @@
 /** What a search keeps of each run, and how it tells several runs as one. */
 
-import { sumBy, uniqBy } from "es-toolkit";
+import { sortBy, sumBy, uniqBy } from "es-toolkit";
 import { formatCount, formatNumber } from "../../checker/base/text.js";
 import { findDetails } from "../../checker/checks.js";
+import type { Untested } from "../../checker/run/completion.js";
+import { type Excuse, excuseOnce, joinIfAny } from "../../checker/run/excuses.js";
 import { findForm } from "../../checker/run/log-form.js";
 import { sumReached } from "../../checker/run/situations.js";
 import { sumOutcomes } from "../../checker/run/tested.js";
@@ -10,12 +12,11 @@ import type { Validity } from "../../checker/verdict.js";
 import { judgeWithoutLimits } from "../check/limits.js";
 import { chooseCommand } from "../core/test-spec.js";
 import {
-  addRerunTime,
   type Baseline,
   countTrials,
+  createDefect,
   type Defect,
   describeDefects,
-  formatDefectCommand,
   listDistinct,
   type SuiteViolation,
   summarizeFailure,
@@ -25,7 +26,8 @@ import { joinWorkloads } from "../diagnosis/scorecard.js";
 import { sortByHarm } from "../diagnosis/signature.js";
 import { countTabulated } from "../diagnosis/trial-table.js";
 import type { FinishedRun } from "../run/result.js";
-import type { ClusterRecord, RunSummary } from "./records.js";
+import type { ClusterRecord, RunSummary } from "./cluster.js";
+import { listEndedClusters, type SearchRecord } from "./records.js";
 import { explainDefect, type JudgedCluster } from "./stories.js";
 
 export function summarizeRun(run: FinishedRun): RunSummary {
@@ -34,6 +36,7 @@ export function summarizeRun(run: FinishedRun): RunSummary {
   return {
     dir,
     command: chooseCommand(config, proven),
+    rerun: proven === "invalid" ? config.rerun : undefined,
     workload: config.workload.name,
     proven,
     outline: outlineVerdict(run),
@@ -41,7 +44,7 @@ export function summarizeRun(run: FinishedRun): RunSummary {
     trials: countTabulated(run.table),
     outcomes: findDetails(verdict.verdicts, "tested")?.outcomes,
     logged: describeLogged(verdict),
-    hasStalled: findDetails(verdict.verdicts, "completed")?.recovered === false,
+    hasRecovered: findDetails(verdict.verdicts, "completed")?.recovered !== false,
   };
 }
 
@@ -138,15 +141,32 @@ export function joinClusters(
       title: outline.reason === "" ? title : outline.title,
       expected,
       notes: joinNotes(listSummaries(all)),
+      excuses: joinIfAny(listSummaries(all).flatMap((run) => run.outline.excuses ?? [])),
       reached: sumReached(listSummaries(counted).map((run) => run.outline.reached)),
       scorecard: joinWorkloads(scored),
-      untested: [...untested, ...runs.flatMap((run) => run.outline.untested)],
+      untested: sortBy<Untested>(
+        [...untested, ...runs.flatMap((run) => run.outline.untested)],
+        [({ isLargest }) => Number(!isLargest)],
+      ),
       replies: Object.fromEntries(runs.flatMap((run) => Object.entries(run.outline.replies ?? {}))),
       outcomes:
         (drawn.length > 0 ? ofDrawn : "") +
         sumOutcomes(listSummaries(counted).map((run) => run.outcomes)),
     },
   };
+}
+
+/**
+ * All that was excused in the clusters of a search, whatever has become of them. That includes those that
+ * did not start, if another one did.
+ */
+export function sumExcuses(records: readonly SearchRecord[]): readonly Excuse[] | undefined {
+  const clusters = listEndedClusters(records);
+  const runs = listSummaries(clusters);
+  const failedStarts = clusters
+    .filter(({ end }) => end.kind === "not-started" && runs.length > 0)
+    .map(({ because }) => excuseOnce("first-start", because.replaceAll(/\s+/g, " ")));
+  return joinIfAny([...runs.flatMap(({ outline }) => outline.excuses ?? []), ...failedStarts]);
 }
 
 /** The clusters of a search mostly say the same, with other keys or addresses. */
@@ -183,14 +203,15 @@ function findDefects(
     const { run, violation, place } = own.find((one) => one.run.dir === measured?.dir) ?? own[0]!;
     const baseline = measured?.baseline ?? null;
     const isOfStarts = own.every((one) => one.run.trials === 0);
-    const defect: Defect = {
+    const defect = createDefect({
       name,
       ...explainDefect(name, judged.map(toJudgedCluster)),
       count: sumBy(failed, ({ findings }) => countTrials(findings, name)),
       trials: isOfStarts ? 0 : sumBy(listSummaries(all), ({ trials }) => trials),
-      command: addRerunTime(formatDefectCommand(run.command, name, place), name, baseline),
+      run,
+      place,
       baseline,
-    };
+    });
     return { defect, run, violation: { ...violation, dir: run.dir } };
   });
 }

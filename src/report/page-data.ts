@@ -8,6 +8,7 @@ import type { History } from "../../checker/history/operation.js";
 import type { IsolationDetails } from "../../checker/isolation/details.js";
 import { LEVELS as ISOLATION_LEVELS, implies } from "../../checker/isolation/levels.js";
 import { isEvidence } from "../../checker/judge.js";
+import { describeExcuse } from "../../checker/run/excuses.js";
 import { measurePerformance } from "../../checker/run/performance.js";
 import type { PerformanceDetails } from "../../checker/run/performance-details.js";
 import { listTrials, readRunRecord } from "../../checker/run/run-record.js";
@@ -18,8 +19,7 @@ import { type CheckResult, toValidity } from "../../checker/verdict.js";
 import { readCutLinks, readTargets } from "../../nemesis/absent-nodes.js";
 import type { FaultKind } from "../../nemesis/fault.js";
 import type { RecordedMessage } from "../core/message.js";
-import type { RunConfig } from "../core/test-spec.js";
-import { chooseCommand } from "../core/test-spec.js";
+import { chooseCommand, type RunConfig } from "../core/test-spec.js";
 import { ADVICE } from "../diagnosis/advice.js";
 import { groupCuts } from "../diagnosis/cuts.js";
 import { listDefects } from "../diagnosis/defects.js";
@@ -111,6 +111,7 @@ export const buildPageContent = (input: ReportInput): PageContent => {
       ...describeCoverage(input, faults),
       setup: config === null ? [["History", title]] : describeSetup(config),
       logs: input.logs ?? [],
+      excuses: (verdict.excuses ?? []).map(describeExcuse),
       logged: (readRunRecord(history)?.logged ?? []).map(({ node, text }) => `${node}: ${text}`),
       span: performance.span,
       packed: head,

@@ -56,6 +56,8 @@ export interface Payload {
   readonly logs: readonly NodeLog[];
   /** The lines in which nodes reported their own failure, each after the name of its node. */
   readonly logged: readonly string[];
+  /** What was seen and did not count, in a sentence for each reason. */
+  readonly excuses: readonly string[];
   /** The part of the run in which latency and availability were measured. */
   readonly span: TimeRange | null;
   /** Describes the content of the element `columns`: the operations, deflated and in base64. */

@@ -51,7 +51,7 @@ function renderDefect({ violations, defects }: Payload, place: number): Html {
 }
 
 export const renderVerdict = (payload: Payload, chosen: number): Html => {
-  const { status, violations, undecided, summary, logged } = payload;
+  const { status, violations, undecided, summary, logged, excuses } = payload;
   const renderCause = ({ what, why }: Pick<Summary, "what" | "why">): Html =>
     html`<p class="cause">${renderSentence(what)} <span class="why">${renderSentence(why)}</span></p>`;
   // The violations of one defect have its letter.
@@ -68,6 +68,7 @@ ${renderCause(violation)}<p class="meaning">${violation.meaning} ${violation.cir
   return html`<h1>${renderVerdictIcon(status)}<span><span class="${status}">${capitalize(status)}:</span> ${describeHeadline(payload)}</span></h1>
 ${violations.length === 0 ? renderCause(summary) : html`<ol class="findings">${findings}</ol>`}
 ${undecided.map((text) => html`<p class="meaning">${text}</p>`)}
+${excuses.map((text) => html`<p class="service"><b>Excused:</b> ${text}</p>`)}
 ${renderLogged(logged)}`;
 };
 

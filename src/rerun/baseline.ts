@@ -6,6 +6,7 @@
  * the bar for the next one.
  */
 
+import { isReadBack } from "../core/trial.js";
 import type { Frequency } from "./fisher.js";
 import {
   type DefectShape,
@@ -75,7 +76,7 @@ function measureVersion(
   // no verdict counts as a pass, because failures may end sooner, and a frequency must not be too high.
   const counted = own
     .filter((rerun) => isSameVariant(rerun, first))
-    .filter((rerun) => shows(shape, rerun) || rerun.result !== "failed" || rerun.isWhole);
+    .filter((rerun) => shows(shape, rerun) || rerun.result !== "failed" || isReadBack(rerun.end));
   const hits = counted.filter((rerun) => shows(shape, rerun));
 
   const needs = shape.listNeeds(hits);

@@ -6,6 +6,7 @@
  */
 
 import { meanBy, sumBy } from "es-toolkit";
+import { isReadBack } from "../core/trial.js";
 import type { Baseline } from "../diagnosis/defects.js";
 import { ENOUGH_HITS, hasReached, type MeasuredBaseline, showsLate } from "./baseline.js";
 import { computeLuck, countPassesAgainstHalfFix, countPassesAgainstLuck, RISK } from "./fisher.js";
@@ -64,7 +65,7 @@ export function listRequirements(
 /** Why a version cannot be confirmed, however many more reruns pass. */
 export type Obstacle =
   | { readonly kind: "shown" }
-  /** An earlier attempt has shown the defect, and kvtest sees no change since. */
+  /** The baseline or an earlier attempt has shown the defect, and kvtest sees no change since. */
   | { readonly kind: "unchanged" }
   /** Too many reruns had no verdict, or ended early. This is the first of them. */
   | { readonly kind: "uncounted"; readonly example: Rerun }
@@ -124,11 +125,9 @@ export function reviewConfirmation(
 
     const isDone = requirements.every(({ missing }) => missing === 0);
     const hasFailedBefore = log.versions
-      .filter((other) => other.id !== baseline.version.id && looksAlike(other, version))
+      .filter((other) => looksAlike(other, version))
       .some((other) => listOwnReruns(log, other).some((rerun) => shows(shape, rerun)));
-    return isDone && hasFailedBefore && !looksAlike(version, baseline.version)
-      ? { kind: "unchanged" }
-      : null;
+    return isDone && hasFailedBefore ? { kind: "unchanged" } : null;
   }
 
   const obstacle = findObstacle();
@@ -147,10 +146,10 @@ export function reviewConfirmation(
 type Outcome = "passed" | "cut short" | "doubtful" | "open";
 
 function classify(rerun: Rerun, { known }: MeasuredBaseline, needsFinalCheck: boolean): Outcome {
-  const { result, isWhole, isChecked, signatures } = rerun;
+  const { result, end, isChecked, signatures } = rerun;
   if (result === "stopped" || (needsFinalCheck && !isChecked)) return "open";
   if (result === "unknown") return "doubtful";
-  if (isWhole) return "passed";
+  if (isReadBack(end)) return "passed";
 
   const isKnown = result === "failed" && signatures.every((one) => known.includes(one));
   return isKnown ? "cut short" : "doubtful";
@@ -209,7 +208,7 @@ function estimateTime(
   const findTookMs = (variant: Variant): number => {
     const own = ended.filter((rerun) => isSameVariant(rerun, variant));
     // A rerun that passes is as long as those that have passed. A hang is much longer, and a crash shorter.
-    const whole = own.filter(({ isWhole }) => isWhole);
+    const whole = own.filter(({ end }) => isReadBack(end));
     const sample = [whole, own, ofTestWalk].find(({ length }) => length > 0);
     return sample === undefined ? 0 : meanBy(sample, ({ tookMs }) => tookMs);
   };

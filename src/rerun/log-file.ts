@@ -21,12 +21,17 @@ import { attempt, omit, pick, sortBy } from "es-toolkit";
 import * as z from "zod";
 import { parseJson } from "../../checker/base/json.js";
 import { errorMessage } from "../../checker/base/text.js";
+import { FORMAT } from "../core/format.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import { hideInOptions } from "../core/secrets.js";
+import { UsageError } from "../core/usage-error.js";
+import { readPrograms } from "../directory/programs.js";
 import { openRegularFile } from "../directory/run-directory.js";
-import type { ClusterState } from "../search/policy.js";
 import { readProgramState } from "../record/program-state.js";
 import type { SearchRecord } from "../record/records.js";
+import type { ClusterState } from "../search/policy.js";
+import { refuseLaterFormat } from "../upgrade/formats.js";
+import { upgradeRerunLine } from "../upgrade/reruns.js";
 import { findOpenVersion } from "./next-rerun.js";
 import { listReruns, type RerunPlan } from "./policy.js";
 import { type Rerun, type RerunLog, rerunSchema, type Version, versionSchema } from "./reruns.js";
@@ -38,8 +43,8 @@ const RERUNS_FILE = "reruns.jsonl";
 const BYTES_MAX = 64 * 2 ** 20;
 
 const lineSchema = z.union([
-  z.object({ version: versionSchema }),
-  z.object({ rerun: rerunSchema }),
+  z.object({ format: z.literal(FORMAT), version: versionSchema }),
+  z.object({ format: z.literal(FORMAT), rerun: rerunSchema }),
 ]);
 
 export interface RerunFileOptions extends Pick<RerunPlan, "target" | "searchId" | "forMs"> {
@@ -73,12 +78,15 @@ export function openRerunFile(options: RerunFileOptions): RerunFile {
   const plan = { target, earlier, version: open ?? now, searchId, forMs };
 
   const saved = new Map<string, string>();
-  let unsavedVersion = open === null ? `${JSON.stringify({ version: now })}\n` : "";
+  let unsavedVersion = open === null ? `${JSON.stringify({ format: FORMAT, version: now })}\n` : "";
   let hasWarned = false;
 
   const save: RerunFile["save"] = (records, clusters) => {
     const changed = listReruns(plan, records, clusters)
-      .map((rerun) => ({ id: rerun.id, line: `${JSON.stringify(hideInOptions({ rerun }))}\n` }))
+      .map((rerun) => ({
+        id: rerun.id,
+        line: `${JSON.stringify(hideInOptions({ format: FORMAT, rerun }))}\n`,
+      }))
       .filter(({ id, line }) => saved.get(id) !== line);
     if (changed.length === 0) return;
 
@@ -110,7 +118,7 @@ function identifyVersion(
   const setup = JSON.stringify([hostname(), part, variables, programs, test.database.settings]);
   return {
     id: randomUUID(),
-    code: readProgramState([database], file, [dir, out]),
+    code: readProgramState([database], file, [dir, out], Object.keys(readPrograms(dir))),
     setup: digest(setup, 8),
     variables: Object.fromEntries(variables.map(([name, value = ""]) => [name, digest(value, 1)])),
   };
@@ -119,14 +127,22 @@ function identifyVersion(
 const digest = (text: string, bytes: number): string =>
   createHash("sha256").update(text).digest().subarray(0, bytes).toString("hex");
 
-/** Leaves out the lines that are invalid, such as the half that a killed process has written. */
+/**
+ * Leaves out the lines that are invalid, such as the half that a killed process has written.
+ * @throws UsageError if a later release has written one
+ */
 function readLog(dir: string, { shape }: RerunTarget): RerunLog {
   const versions: Version[] = [];
   const reruns = new Map<string, Rerun>();
   const [, text] = attempt(() => readText(dir));
 
   for (const line of text?.split("\n") ?? []) {
-    const { data } = lineSchema.safeParse(parseJson(line));
+    const stored = parseJson(line);
+    const refusal = refuseLaterFormat(stored);
+    if (refusal !== null) {
+      throw new UsageError("cannot read the reruns:", [`${join(dir, RERUNS_FILE)}: ${refusal}`]);
+    }
+    const { data } = lineSchema.safeParse(upgradeRerunLine(stored));
     if (data === undefined) continue;
 
     if ("version" in data) versions.push(data.version);

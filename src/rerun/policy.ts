@@ -7,7 +7,13 @@
 
 import { sumBy } from "es-toolkit";
 import { draw, uniformIndex } from "../../checker/base/random.js";
+import { isReadBack } from "../core/trial.js";
 import { joinTitles } from "../diagnosis/outline.js";
+import { isAbandonedWait } from "../record/cluster.js";
+import { listTrialRecords, type SearchRecord } from "../record/records.js";
+import { toJudgedCluster } from "../record/summary.js";
+import type { JobLabel, TrialRecord } from "../record/trial.js";
+import { selectClusters, type WeighedTrial, weighRecords } from "../record/weigh.js";
 import {
   type ClusterState,
   countRoom,
@@ -16,22 +22,7 @@ import {
   type Policy,
   type SearchState,
 } from "../search/policy.js";
-import {
-  type ClusterRecord,
-  type JobLabel,
-  listClusterRecords,
-  listTrialRecords,
-  type SearchRecord,
-  type TrialRecord,
-} from "../record/records.js";
-import { toJudgedCluster } from "../record/summary.js";
-import {
-  chooseRerun,
-  type DefectState,
-  isObsoleteRerun,
-  judgeReruns,
-  type RerunVerdict,
-} from "./next-rerun.js";
+import { chooseRerun, type DefectState, isObsoleteRerun } from "./next-rerun.js";
 import type { Rerun, RerunKind, RerunLog, Variant, Version } from "./reruns.js";
 import type { RerunTarget } from "./target.js";
 
@@ -70,7 +61,7 @@ const nameSubject = (plan: RerunPlan, kind: RerunKind): string =>
 const isOwnSubject = (plan: RerunPlan, subject: string): boolean =>
   subject === nameSubject(plan, "count") || subject === nameSubject(plan, "power");
 
-export const createRerunPolicy = (plan: RerunPlan): Policy<RerunVerdict> => ({
+export const createRerunPolicy = (plan: RerunPlan): Policy => ({
   next(state) {
     const { records, asking, others } = state;
     if (findTimeLeft(state, plan.forMs) === 0) return null;
@@ -94,8 +85,6 @@ export const createRerunPolicy = (plan: RerunPlan): Policy<RerunVerdict> => ({
     const defect = describeDefect(plan, state.records, state.others);
     return !isStarting && isObsoleteRerun(defect, job.rerun);
   },
-
-  judge: (records) => judgeReruns(describeDefect(plan, records, [])),
 });
 
 /** All that is known about the defect, while the `clusters` still run. */
@@ -133,7 +122,7 @@ function listRunning(plan: RerunPlan, { records, others }: SearchState): readonl
 
 /** The reruns that are parked. Once one has recovered from that, being parked is no sign of the defect. */
 function listSuspects(plan: RerunPlan, { records, others }: SearchState): readonly Variant[] {
-  if (listOwnTrials(plan, records).some(({ wasParked, isLast }) => wasParked && !isLast)) return [];
+  if (listOwnTrials(plan, records).some(({ end }) => end === "late")) return [];
 
   return others
     .filter(({ suspected }) => suspected === plan.target.shape.signature)
@@ -179,31 +168,36 @@ export function listReruns(
   records: readonly SearchRecord[],
   clusters: readonly Pick<ClusterState, "number">[],
 ): readonly Rerun[] {
-  const trials = listOwnTrials(plan, records);
-  const byCluster = new Map<number, (TrialRecord & RerunLabel)[]>();
-  for (const trial of trials) {
-    byCluster.set(trial.cluster, [...(byCluster.get(trial.cluster) ?? []), trial]);
-  }
-  const ended = new Map(listClusterRecords(records).map((record) => [record.cluster, record]));
+  const weighed = weighRecords(addFailedStarts(plan, records));
+  const ages = new Map<number, number>();
 
-  const ofTrials = trials.flatMap((trial) => {
-    const isJudging = trial.isLast && !ended.has(trial.cluster);
-    if (isJudging && clusters.some(({ number }) => number === trial.cluster)) return [];
-    return toRerun(plan, trial, byCluster.get(trial.cluster)!, ended.get(trial.cluster));
+  return weighed.trials.flatMap(({ record, worth, cluster }) => {
+    if (!isOwnRerun(plan, record)) return [];
+    const age = ages.get(record.cluster) ?? 0;
+    ages.set(record.cluster, age + 1);
+
+    const isRunning = clusters.some(({ number }) => number === record.cluster);
+    const isJudging = record.isLast === true && cluster === undefined && isRunning;
+    return isJudging ? [] : toRerun(plan, { record, worth, cluster }, age);
   });
+}
 
-  // A store that fails before its first trial has still failed. One that only does not start may have
-  // been disturbed by its neighbours.
-  const ofStarts = [...ended.values()].flatMap((record) => {
-    const { cluster, first, status, neighbours } = record;
-    const isExcused = status === "valid" || (status === "unknown" && neighbours > 0);
-    if (!first || !isOwnRerun(plan, first) || byCluster.has(cluster) || isExcused) return [];
-
-    const trial = { kind: "trial", cluster, ...first, effects: [], tookMs: 0 } as const;
-    const unbegun = { ...trial, isWhole: false, isLast: true };
-    return toRerun(plan, unbegun, [unbegun], record);
+/**
+ * A store that fails before its first trial has still failed, so such a cluster gets a trial that has not
+ * begun. Only one that merely did not start may have been disturbed by its neighbours.
+ */
+function addFailedStarts(
+  plan: RerunPlan,
+  records: readonly SearchRecord[],
+): readonly SearchRecord[] {
+  const failed = selectClusters(weighRecords(records), "failed", "suspect", "undecided");
+  const unbegun = failed.flatMap(({ record, standing, trials }): readonly TrialRecord[] => {
+    const { cluster, first, neighbours } = record;
+    const wasDisturbed = standing === "undecided" && neighbours > 0;
+    if (!first || !isOwnRerun(plan, first) || trials.length > 0 || wasDisturbed) return [];
+    return [{ kind: "trial", cluster, ...first, effects: [], tookMs: 0, end: "cut", isLast: true }];
   });
-  return [...ofTrials, ...ofStarts];
+  return [...records, ...unbegun];
 }
 
 export const NO_TAKEOVER =
@@ -212,61 +206,51 @@ export const NO_TAKEOVER =
 const STILL_WAITING =
   "The store had stopped serving, and the time was over before that proved a hang. A longer --for gives it the time.";
 
-/**
- * @param all the trials of its cluster
- * @param cluster absent if that has not ended, or was stopped without a violation
- */
+/** @param age the number of reruns that its cluster has made before */
 function toRerun(
   { searchId, version }: RerunPlan,
-  trial: TrialRecord & RerunLabel,
-  all: readonly TrialRecord[],
-  cluster: ClusterRecord | undefined,
+  { record, worth, cluster }: WeighedTrial & { readonly record: RerunLabel },
+  age: number,
 ): Rerun {
-  const place = all.indexOf(trial);
-  const { kind, parts } = trial.rerun;
+  const { kind, parts } = record.rerun;
   // A slow copy that has waited in vain has not tested what it is for.
-  const isWhole = trial.isWhole && !(kind === "slow" && trial.hasStalled);
+  const end = kind === "slow" && record.end === "stalled" ? "cut" : record.end;
+  const isChecked = cluster !== undefined && cluster.standing !== "stopped";
   const rerun: Rerun = {
-    id: `${searchId}/${trial.cluster}/${place}`,
+    id: `${searchId}/${record.cluster}/${age}`,
     version: version.id,
     kind,
     parts,
-    turn: trial.turn,
+    turn: record.turn,
     result: "passed",
-    because: isWhole ? undefined : NO_TAKEOVER,
+    because: isReadBack(end) ? undefined : NO_TAKEOVER,
     signatures: [],
-    isWhole,
-    seen: [...trial.effects, ...(trial.situations ?? [])],
-    age: place,
-    isChecked: false,
+    end,
+    seen: [...record.effects, ...(record.situations ?? [])],
+    age,
+    isChecked,
     isLate: false,
-    tookMs: trial.tookMs,
-    clusters: trial.clusters ?? 1,
+    tookMs: record.tookMs,
+    clusters: record.clusters ?? 1,
   };
 
-  if (cluster === undefined || cluster.wasInterrupted) {
-    if (!trial.isLast) return rerun;
+  if (worth === "open") return { ...rerun, result: "stopped", because: undefined };
+  if (worth === "doubtful") {
     // Otherwise the reruns that hang would always be those that are stopped, and never count.
-    if (trial.wasParked) return { ...rerun, result: "unknown", because: STILL_WAITING };
-    return { ...rerun, result: "stopped", because: undefined };
+    const isAbandoned = !isChecked || isAbandonedWait(cluster.record);
+    if (isAbandoned && record.isLast !== true) return { ...rerun, isChecked: false };
+    return { ...rerun, result: "unknown", because: isAbandoned ? STILL_WAITING : cluster.because };
   }
+  if (!isChecked || record !== cluster.trials.at(-1)) return rerun;
 
-  const { status, because, summary } = cluster;
-  if (status === "unknown") return { ...rerun, result: "unknown", because, isChecked: true };
-  if (trial !== all.at(-1)) return { ...rerun, isChecked: true };
-
-  const findings = summary?.findings ?? [];
+  const { summary, tookMs = 0 } = cluster.record;
   const run = summary && toJudgedCluster(summary);
-  const last: Rerun = {
-    ...rerun,
-    isChecked: true,
-    overheadMs: Math.max(0, (cluster.tookMs ?? 0) - sumBy(all, ({ tookMs }) => tookMs)),
-    run,
-  };
-  if (status === "valid") return last;
+  const overheadMs = Math.max(0, tookMs - sumBy(cluster.trials, (trial) => trial.tookMs));
+  const last: Rerun = { ...rerun, overheadMs, run };
+  if (worth !== "shows-defect") return last;
 
-  const signatures = [...new Set(findings.flatMap((failure) => failure.signatures))];
+  const signatures = [...new Set(summary?.findings.flatMap((failure) => failure.signatures))];
   const titles = joinTitles(run?.failures ?? []);
-  const early = isWhole ? undefined : `It ended early, because ${titles}.`;
-  return { ...last, result: "failed", because: early, signatures, isLate: !trial.isLast };
+  const early = isReadBack(end) ? undefined : `It ended early, because ${titles}.`;
+  return { ...last, result: "failed", because: early, signatures, isLate: !record.isLast };
 }

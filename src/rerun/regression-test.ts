@@ -12,6 +12,7 @@ import { readSuiteOutline } from "../config/load.js";
 import { normalizeOptions, TEST_OPTIONS, WORKLOAD_PREFIX } from "../config/options.js";
 import { findSuiteFile, readConfigFile } from "../config/read-file.js";
 import { implyTest } from "../config/suite.js";
+import { FORMAT } from "../core/format.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import { HIDDEN, hideSecrets, isSecretName, replaceTexts } from "../core/secrets.js";
 import { nameNodes, type TestSpec } from "../core/test-spec.js";
@@ -67,7 +68,10 @@ export async function saveRegressionTest(
   const trialsFile = `${name.replaceAll(/\W+/g, "-")}.json`;
   const aims = SITUATION_IDS.filter((id) => needs.includes(id));
   if (!walk) {
-    writeJson(join(dir, trialsFile), { trials: [...trials.slice(0, -1), { ...last, aims }] });
+    writeJson(join(dir, trialsFile), {
+      format: FORMAT,
+      trials: [...trials.slice(0, -1), { ...last, aims }],
+    });
   }
 
   const entry = {

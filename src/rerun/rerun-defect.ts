@@ -7,19 +7,19 @@ import { sumBy } from "es-toolkit";
 import type { CheckerName } from "../../checker/checker-names.js";
 import type { History } from "../../checker/history/operation.js";
 import { judgeHistory } from "../../checker/judge.js";
+import type { Excuse } from "../../checker/run/excuses.js";
 import { readRunRecord } from "../../checker/run/run-record.js";
 import { createJudgeOptions } from "../check/judge-options.js";
 import type { Measurements, RunObserver } from "../core/observer.js";
-import { quoteArgument } from "../core/quote-argument.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import { hideInCommand } from "../core/secrets.js";
+import { isReadBack } from "../core/trial.js";
 import { requireValue, UsageError } from "../core/usage-error.js";
 import {
-  addRerunTime,
   type Baseline,
   countTrials,
+  createDefect,
   type Defect,
-  formatDefectCommand,
   listDistinct,
 } from "../diagnosis/defects.js";
 import { escapeInvisible } from "../diagnosis/format.js";
@@ -27,13 +27,19 @@ import { abbreviateList } from "../diagnosis/outline.js";
 import { MISSED_LIMIT, sortByHarm } from "../diagnosis/signature.js";
 import { diagnose } from "../diagnosis/violations.js";
 import { readHistoryFile } from "../directory/history-file.js";
-import { findHistory, readConfig, readMessages } from "../directory/run-directory.js";
-import { formatLikeCommand } from "../harness/run-test.js";
-import { findTimeLeft } from "../search/policy.js";
-import { listClusterRecords, type RunSummary, type SearchRecord } from "../record/records.js";
-import { runSearch } from "../search/search.js";
+import {
+  findHistory,
+  readConfig,
+  readEarlierBaseline,
+  readMessages,
+} from "../directory/run-directory.js";
+import { formatRunCommand } from "../harness/run-test.js";
+import type { RunSummary } from "../record/cluster.js";
+import { listClusterRecords, type SearchRecord } from "../record/records.js";
 import { explainDefect, type JudgedCluster } from "../record/stories.js";
-import { summarizeRun, toJudgedCluster } from "../record/summary.js";
+import { sumExcuses, summarizeRun, toJudgedCluster } from "../record/summary.js";
+import { findTimeLeft } from "../search/policy.js";
+import { runSearch } from "../search/search.js";
 import { limitJobs, withRunner } from "../search/workers.js";
 import { describeMeasured, estimateRest } from "./confirm.js";
 import { openRerunFile } from "./log-file.js";
@@ -101,6 +107,10 @@ export interface EndedReruns extends Omit<RerunProgress, "leftMs"> {
   readonly further: readonly Defect[];
   /** Why the first rerun that does not count has no result, or why no cluster has started. */
   readonly leftOut: string | null;
+  /** What an earlier release has measured, if that cannot be compared and there is no baseline of this one. */
+  readonly earlierBaseline: string | null;
+  /** What the reruns of this command have seen and not counted. Absent if there is nothing. */
+  readonly excuses?: readonly Excuse[];
   /** The first rerun of this version that has shown the defect, if one has. */
   readonly firstHit: Rerun | null;
 }
@@ -181,10 +191,12 @@ export async function rerunDefect(options: RerunOptions): Promise<EndedReruns> {
   const own = listOwnReruns(state.log, state.version);
   return {
     ...describeProgress(state),
-    ...explainDefects(state, found, (run) => formatCommand(resolved, run)),
+    ...explainDefects(state, found, hideInCommand(formatRunCommand(resolved))),
     target,
     state,
     dir: file.dir,
+    earlierBaseline: judgeReruns(state).baseline === null ? readEarlierBaseline(dir) : null,
+    excuses: sumExcuses(records),
     leftOut: explainLeftOut(state, records),
     firstHit: own.find((rerun) => shows(state.shape, rerun)) ?? null,
   };
@@ -201,9 +213,6 @@ function describeOtherSetup(variables: readonly string[]): string {
 
 /** So many characters name the variables that differ. The others are counted. */
 const NAMES_COLUMNS = 60;
-
-const formatCommand = (resolved: ResolvedTest, dir: string): string =>
-  hideInCommand(`${formatLikeCommand(resolved)} ${quoteArgument(relative(".", dir) || ".")}`);
 
 /** Checks the history of the run again, which gives its stories and the signatures of its defects. */
 async function readFoundRun(
@@ -252,7 +261,7 @@ function describeProgress(state: DefectState): Omit<RerunProgress, "leftMs"> {
   const ended = listOwnReruns(log, version).filter(({ result }) => result !== "stopped");
   const failed = ended.filter((rerun) => shows(shape, rerun)).length;
   const passed = ended.filter(
-    (rerun) => !shows(shape, rerun) && rerun.isWhole && rerun.result !== "unknown",
+    (rerun) => !shows(shape, rerun) && isReadBack(rerun.end) && rerun.result !== "unknown",
   ).length;
   const tally = { failed, passed, counted: failed + passed, all: ended.length };
 
@@ -269,16 +278,16 @@ function describeProgress(state: DefectState): Omit<RerunProgress, "leftMs"> {
 function explainDefects(
   state: DefectState,
   found: RunSummary,
-  formatLike: (dir: string) => string,
+  start: string,
 ): Pick<EndedReruns, "defect" | "further"> {
   const { shape, log, version } = state;
   const { signature } = shape;
   const { baseline: measured, isShown } = judgeReruns(state);
   const baseline: Baseline | null = measured && describeMeasured(shape, log, measured);
-  const formatOwnCommand = ({ dir, failures }: JudgedCluster, name: string): string => {
-    const place = failures.findIndex((failure) => failure.signature === name);
-    return formatDefectCommand(formatLike(dir!), name, place);
-  };
+  const locate = ({ dir, failures }: JudgedCluster, name: string) => ({
+    run: { command: found.command, rerun: { start, like: relative(".", dir!) || "." } },
+    place: failures.findIndex((failure) => failure.signature === name),
+  });
 
   // The story of a version that still has the defect is its own. Logs are compared within one version.
   const listClusters = (id: string | undefined): readonly JudgedCluster[] =>
@@ -291,14 +300,14 @@ function explainDefects(
   const isChanged = measured !== null && measured.version.id !== version.id;
   const lastHit = log.reruns.findLast((rerun) => shows(shape, rerun));
   const earlier = [first, ...listClusters(measured?.version.id ?? lastHit?.version)];
-  const defect: Defect = {
+  const defect = createDefect({
     name: signature,
     ...explainDefect(signature, isShown && isChanged && hasOwnStory ? own : earlier),
     count: countTrials(found.findings, signature),
     trials: found.trials,
-    command: addRerunTime(formatOwnCommand(first, signature), signature, baseline),
+    ...locate(first, signature),
     baseline,
-  };
+  });
 
   const kept = own.filter(({ dir }) => dir !== null);
   const names = new Set(kept.flatMap(({ failures }) => failures.map((one) => one.signature)));
@@ -306,18 +315,13 @@ function explainDefects(
   const further = others.map((name): Defect => {
     const isOf = ({ failures }: JudgedCluster): boolean =>
       failures.some((failure) => failure.signature === name);
-    return {
+    return createDefect({
       name,
       ...explainDefect(name, own),
       count: countTrials(found.findings, name),
       trials: found.trials,
-      command: addRerunTime(
-        formatOwnCommand(isOf(first) ? first : kept.find(isOf)!, name),
-        name,
-        null,
-      ),
-      baseline: null,
-    };
+      ...locate(isOf(first) ? first : kept.find(isOf)!, name),
+    });
   });
   return { defect, further };
 }
@@ -327,9 +331,7 @@ function explainLeftOut(state: DefectState, records: readonly SearchRecord[]): s
   const uncounted = listOwnReruns(log, version).find(
     (rerun) => rerun.because !== undefined && !shows(shape, rerun),
   );
-  const unstarted = listClusterRecords(records).find(
-    ({ summary, wasInterrupted }) => summary === undefined && !wasInterrupted,
-  );
+  const unstarted = listClusterRecords(records).find(({ summary }) => summary === undefined);
   return uncounted?.because ?? unstarted?.because ?? null;
 }
 

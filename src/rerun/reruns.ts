@@ -4,8 +4,10 @@
  */
 
 import * as z from "zod";
+import { TRIAL_ENDS } from "../core/trial.js";
 import { SIGNATURE_FORM } from "../diagnosis/signature.js";
-import { compareProgramStates, programStateSchema } from "../record/program-state.js";
+import { findChangeBeforeGoingOn, programStateSchema } from "../record/program-state.js";
+import { storyTextSchema } from "../record/schemas.js";
 
 const count = z.int().nonnegative();
 const lines = z.array(z.string()).readonly();
@@ -48,7 +50,7 @@ const endedRunSchema = z.object({
       z.object({
         signature,
         title: z.string(),
-        text: z.object({ steps: lines, conclusion: lines, hasExcerpt: z.boolean() }),
+        text: storyTextSchema,
       }),
     )
     .readonly(),
@@ -69,8 +71,8 @@ export const rerunSchema = z.object({
   because: z.string().optional(),
   /** The signatures of all its symptoms. */
   signatures: z.array(signature).readonly(),
-  /** Whether it ran to its end, with all its waits and its read-back. */
-  isWhole: z.boolean(),
+  /** How its trial has ended. */
+  end: z.enum(TRIAL_ENDS),
   /** The situations that it went through or that are ruled out, and the faults that took effect. */
   seen: lines,
   /** The number of reruns that its cluster had made before. */
@@ -145,7 +147,7 @@ export const listOwnReruns = ({ reruns }: RerunLog, { id }: Version): readonly R
   reruns.filter(({ version }) => version === id);
 
 export const hasSameCode = (a: Version, b: Version): boolean =>
-  compareProgramStates(a.code, b.code) === null;
+  findChangeBeforeGoingOn(a.code, b.code) === null;
 
 /** Whether kvtest sees no difference between two versions. */
 export const looksAlike = (a: Version, b: Version): boolean =>

@@ -20,8 +20,8 @@ import {
 import { createCast, USUAL_LOAD } from "../plan/cast.js";
 import { drawWalk } from "../plan/mixes.js";
 import { hasSlowCopy, repeatWalk } from "../plan/repeat-walk.js";
+import type { RunSummary } from "../record/cluster.js";
 import type { ClusterTest } from "../search/policy.js";
-import type { RunSummary } from "../record/records.js";
 import type { DefectShape, Parts, Rerun, RerunKind, Variant } from "./reruns.js";
 import {
   findLastTrial,

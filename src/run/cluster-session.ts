@@ -2,9 +2,9 @@
 
 import { NO_UNDO_JOURNAL } from "../../nemesis/host/undo-journal.js";
 import type { UndoJournal } from "../../nemesis/index.js";
+import { hideSecretsInLogs, markLogs } from "../cluster/log-secrets.js";
 import type { ConfiguredDatabase, StartContext, StartedDatabase } from "../core/database.js";
 import type { TestSpec } from "../core/test-spec.js";
-import { hideSecretsInLogs } from "../directory/node-logs.js";
 import { createJournal, type JournalFile } from "./journals.js";
 
 /** One cluster from its start to its stop, with its undo journal. */
@@ -36,6 +36,7 @@ export class ClusterSession {
     if (this.#test.simulated !== true && this.#test.network !== "hosts") {
       this.#journalFile = await createJournal(this.#dir);
     }
+    if (this.#test.database.logs !== "none") markLogs(this.#dir);
     this.#started = await database.start({ ...context, dir: this.#dir, journal: this.journal });
     return this.#started;
   }
@@ -47,7 +48,7 @@ export class ClusterSession {
     } finally {
       this.#journalFile?.close();
       this.#journalFile = null;
-      if (this.#test.database.logs !== "none") hideSecretsInLogs(this.#dir);
+      hideSecretsInLogs(this.#dir);
     }
   }
 }

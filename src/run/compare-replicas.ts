@@ -18,8 +18,15 @@ import type { ReplicaWait } from "../../checker/run/run-record.js";
 import { shorten } from "../core/exchange-text.js";
 import { findConvergenceLimit } from "../core/expectation.js";
 import type { WaitState } from "../core/log.js";
+import { DumpCheck } from "./partial-dump.js";
 import { PROBE_PREFIX } from "./prober.js";
-import { type Change, CLIENTS_PER_NODE, identify, type Replicas } from "./replicas.js";
+import {
+  type Change,
+  CLIENTS_PER_NODE,
+  chooseReplicas,
+  identify,
+  type Replicas,
+} from "./replicas.js";
 import type { Run } from "./run-context.js";
 import { awaitServed, tryReadsAndWrites } from "./serving.js";
 import {
@@ -114,13 +121,21 @@ export async function compareReplicas(
     return chooseRepairTimeout() <= chooseRecoveryTimeout(run);
   };
 
-  const chooseTimeout = (): number => {
-    // The user is waiting for a violation that is proven already.
-    if (run.refuted?.signal.aborted) return REST_MS / 2;
-    if (comparison.isLoss) return Math.min(LOST_AFTER_MS, chooseProgressTimeout(run));
-    if (!isWorthWaiting()) return SHORT_TIMEOUT_MS;
-    return isRecovering() ? chooseRecoveryTimeout(run) : chooseRepairTimeout();
+  const chooseWait = (): keyof typeof timeouts => {
+    if (run.refuted?.signal.aborted) return "refuted";
+    if (comparison.isLoss) return "loss";
+    if (!isWorthWaiting()) return "short";
+    return isRecovering() ? "recovery" : "repair";
   };
+  const timeouts = {
+    // The user is waiting for a violation that is proven already.
+    refuted: () => REST_MS / 2,
+    loss: () => Math.min(LOST_AFTER_MS, chooseProgressTimeout(run)),
+    short: () => SHORT_TIMEOUT_MS,
+    recovery: () => chooseRecoveryTimeout(run),
+    repair: chooseRepairTimeout,
+  };
+  const chooseTimeout = (): number => timeouts[chooseWait()]();
 
   const startMs = time.nowMs();
   let actedMs = startMs;
@@ -132,6 +147,7 @@ export async function compareReplicas(
     const readFromMs = time.nowMs();
     const change = await comparison.read();
     readMs = time.nowMs() - readFromMs;
+    if (comparison.dumps.missingKey !== null) return true;
     if (comparison.isAgreed() || (run.hasDiverged && !isWorthWaiting())) return true;
 
     // A replica that replays its log may show a value twice. But one that has the probes has caught up,
@@ -192,12 +208,24 @@ export async function compareReplicas(
     what: "the nodes to agree",
     describe: () => comparison.describe(),
     timeoutMs: chooseTimeout,
+    isRecovery: () => chooseWait() === "recovery" && !run.tracker.hasFailed,
     poll,
     pauseMs: choosePause,
     onParked: () => (isParked = true),
     suspected: "diverged replicas",
     explain,
   });
+
+  const { missingKey } = comparison.dumps;
+  if (missingKey !== null) {
+    history.record("partial-dump", missingKey);
+    run.observer.warning(
+      "the dump lacks keys that reads return, so kvtest reads the keys instead; a dump must have all keys, and not a first page",
+    );
+    run.isDumpPartial = true;
+    const byReads = await chooseReplicas(run, replicas.isLast);
+    return byReads !== null && compareReplicas(run, byReads, keys, repair);
+  }
   if (signal.aborted) return false;
 
   const findOutcome = (): ReplicaWait["outcome"] => {
@@ -242,6 +270,7 @@ function noteDivergence(run: Run): void {
 
 /** The latest states of the replicas, and the probes that were sent to them. */
 class Comparison {
+  readonly dumps: DumpCheck;
   /** The keys on which the replicas differ. All keys do while a replica cannot be read. */
   differing: readonly string[] = [];
   /** Whether every replica has answered in the latest attempt. */
@@ -264,6 +293,7 @@ class Comparison {
     this.#run = run;
     this.#replicas = replicas;
     this.#keys = keys;
+    this.dumps = new DumpCheck(run);
     this.#holders = run.clients.replicas ?? replicas.readers.length;
   }
 
@@ -307,6 +337,13 @@ class Comparison {
       : [...this.#keys, ...held, ""];
     if (this.isRead) {
       for (const reader of readers) reader.forget([...this.differing, ...this.#listIncomplete()]);
+    }
+
+    if (this.isRead && this.#replicas.source === "dump") {
+      const { ledger } = this.#run.tracker;
+      const lacking = this.#keys.filter((key) => ledger.isPresent(key) && !held.has(key));
+      const unseen = probes.filter((key) => readers.every((reader) => !reader.probes.has(key)));
+      await this.dumps.inspect([...lacking, ...unseen]);
     }
 
     // If only some nodes hold each key, the probes so far may have avoided the node that is behind.

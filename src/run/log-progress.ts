@@ -61,6 +61,10 @@ const MESSAGES: { readonly [F in keyof RunEventValues]: string | null } = {
   leader: "the known leader changed",
   late: "a timer of kvtest was late",
   unwritable: "files cannot be written",
+  "read-only": "a folder is read-only",
+  excused: "an answer or a wait does not count",
+  "partial-dump": "the dump lacks a key that reads return",
+  stopping: "the run is asked to stop",
   "no-result": "the client returned nothing for an operation",
   "left-out": "the trials are over",
   final: null,
@@ -79,6 +83,7 @@ const TROUBLES: ReadonlySet<string> = new Set<keyof RunEventValues>([
   "unrecovered",
   "late",
   "unwritable",
+  "read-only",
   "no-result",
 ]);
 

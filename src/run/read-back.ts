@@ -353,10 +353,10 @@ async function runWhileProgressing(
   };
 
   try {
+    const isRecovery = (): boolean =>
+      mayAccuse && tracker.succeeded.operations > 0 && !tracker.hasFailed;
     const chooseTimeout = (): number =>
-      mayAccuse && tracker.succeeded.operations > 0
-        ? chooseRecoveryTimeout(run)
-        : chooseProgressTimeout(run);
+      isRecovery() ? chooseRecoveryTimeout(run) : chooseProgressTimeout(run);
     const explain = async (): Promise<string> => {
       const [failure] = failuresByNode.values();
       if (failure === undefined || !mayAccuse) return "";
@@ -366,6 +366,7 @@ async function runWhileProgressing(
       what: "the final reads",
       describe: () => ({ done, missing: [...failuresByNode.values()] }),
       timeoutMs: chooseTimeout,
+      isRecovery,
       poll,
       explain,
       listLost,

@@ -112,6 +112,7 @@ class Recovery implements ServiceWait {
   }
 
   readonly timeoutMs = (): number => chooseRecoveryTimeout(this.#run);
+  readonly isRecovery = (): boolean => !this.#run.tracker.hasFailed;
   readonly pauseMs = (): number => PAUSE_MS[this.#stage];
 
   readonly poll = async (): Promise<boolean> => {

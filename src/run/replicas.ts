@@ -40,6 +40,7 @@ export async function chooseReplicas(run: Run, isLast: boolean): Promise<Replica
   const isExpected = test.expectedChecks.includes("converges");
   const canDump =
     dump !== undefined &&
+    run.isDumpPartial !== true &&
     workload.methods === undefined &&
     (prober !== null || workload.check !== undefined || isExpected);
   const canRead =

@@ -119,6 +119,8 @@ export interface Run extends ConnectedRun {
   searchEndsMs?: number;
   /** Whether the latest read-back did not see the replicas agree, although the verdict depends on that. */
   lacksAgreement?: boolean;
+  /** Set once the dumps were seen to leave out keys. */
+  isDumpPartial?: boolean;
   /** The load, which continues from trial to trial. */
   readonly pacer: Pacer;
   /** The time of the history at which the load began. */

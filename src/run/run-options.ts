@@ -4,19 +4,16 @@ import type { MessageRetention } from "../check/judge-run.js";
 import type { CommandEvent } from "../cluster/commands.js";
 import type { RemoteHost } from "../cluster/remote-host.js";
 import type { Measurements, RunObserver } from "../core/observer.js";
-import type { SuiteTestReference } from "../core/test-spec.js";
+import type { RerunCommand, SuiteTestReference } from "../core/test-spec.js";
 
 export interface RunOptions {
   readonly out: string;
   /** The name of the folder of the run. Default: its start time. */
   readonly id?: string;
-  /**
-   * The command line that repeats the run, including the seed. If it ends with `--like`, the run
-   * directory is added.
-   */
-  readonly command: string;
-  /** The beginning of `RunConfig.like`, without the run directory. */
-  readonly like?: string;
+  /** The command line that repeats the run, including the seed; or its `start`, if `--like` and the run directory follow. */
+  readonly command: string | Pick<RerunCommand, "start">;
+  /** The `start` of `RunConfig.rerun`, if the trials of the run can be rerun. */
+  readonly rerunStart?: string;
   /** The suite and test that the run belongs to. */
   readonly suite?: SuiteTestReference;
   /** The host of each node, if `test.network` is "hosts". The hosts are closed at the end. */

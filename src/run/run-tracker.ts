@@ -216,8 +216,8 @@ export class RunTracker {
       this.#revertedAt = index;
     } else if (f === "exit") {
       // A node that does not start during a fault gets another try after it.
-      const { state, allowed } = nodeExit.parse(fieldsOf(value));
-      this.hasExits = true;
+      const { state, allowed, excuse } = nodeExit.parse(fieldsOf(value));
+      this.hasExits ||= excuse !== "first-start";
       this.#hasFailed ||= allowed === null && (state === "running" || this.#revertedAt < index);
     } else if (f === "trial") {
       this.#revertedAt = Number.POSITIVE_INFINITY;

@@ -48,6 +48,7 @@ import {
   choosePatience,
   chooseProgressTimeout,
   chooseRecoveryTimeout,
+  findRecoveryLimit,
   SHORT_TIMEOUT_MS,
   type Waited,
   waitFor,
@@ -155,6 +156,7 @@ interface ClientWait {
   readonly count: number;
   readonly countDone: () => number;
   readonly timeoutMs: () => number;
+  readonly isRecovery: () => boolean;
   /** Whether the trial stalls without any, even if the database need not go on without a node. */
   readonly isRequired?: boolean;
 }
@@ -652,6 +654,12 @@ class ActionInterpreter {
     return limitMs ?? Math.min(chooseRecoveryTimeout(this.#run), maxMs);
   }
 
+  /** Whether a wait with this limit now has the whole time of a recovery. */
+  #isRecovery(limitMs: number | undefined, maxMs = Infinity): boolean {
+    const isCutShort = this.#run.tracker.hasFailed || this.#hasStalled;
+    return limitMs === undefined && !isCutShort && findRecoveryLimit(this.#run) <= maxMs;
+  }
+
   async #awaitRequests({ count, limitMs }: InstructionOf<"await-requests">): Promise<void> {
     const { history, tracker } = this.#run;
 
@@ -667,6 +675,7 @@ class ActionInterpreter {
       count,
       countDone: () => history.counts.invoke - sentBefore,
       timeoutMs: () => this.#chooseTimeout(limitMs),
+      isRecovery: () => this.#isRecovery(limitMs),
     });
   }
 
@@ -678,16 +687,17 @@ class ActionInterpreter {
 
     // The first write may take as long as a recovery. The wait for later writes is capped, so that
     // it does not grow with the length of earlier faults.
-    const timeoutMs = (): number =>
-      this.#chooseTimeout(limitMs, tracker.succeeded.writes > 0 ? WARM_UP_MAX_MS : Infinity);
+    const findMaxMs = (): number => (tracker.succeeded.writes > 0 ? WARM_UP_MAX_MS : Infinity);
+    const timeoutMs = (): number => this.#chooseTimeout(limitMs, findMaxMs());
+    const isRecovery = (): boolean => this.#isRecovery(limitMs, findMaxMs());
 
     pacer.wantsWrites = true;
-    await this.#awaitClients({ ...this.#countWrites(count), timeoutMs });
+    await this.#awaitClients({ ...this.#countWrites(count), timeoutMs, isRecovery });
     pacer.wantsWrites = false;
   }
 
   /** Begins to count acknowledged writes, of which `count` are wanted. */
-  #countWrites(count: number): Omit<ClientWait, "timeoutMs"> {
+  #countWrites(count: number): Omit<ClientWait, "timeoutMs" | "isRecovery"> {
     const { history, tracker } = this.#run;
 
     // If the trial fills the database, the keys of earlier trials replace up to half of its writes.
@@ -716,6 +726,7 @@ class ActionInterpreter {
     const { history, tracker, baseline, signal } = run;
     const { timeline } = tracker;
     const timeoutMs = (): number => this.#chooseTimeout(limitMs);
+    const isRecovery = (): boolean => this.#isRecovery(limitMs);
     // Nothing can take over from the only router. That is an answer only to how many nodes may be down.
     const { onlyRouter } = run.database.support;
     const lacksRouter = onlyRouter !== undefined && timeline.isAway(onlyRouter);
@@ -727,12 +738,12 @@ class ActionInterpreter {
       return;
     }
     if (!baseline.canProbeKeys) {
-      return this.#awaitClients({ ...this.#countWrites(1), timeoutMs, isRequired });
+      return this.#awaitClients({ ...this.#countWrites(1), timeoutMs, isRecovery, isRequired });
     }
 
     const measureStarvation = this.#trial.purpose === "walk" ? null : await watchStarvation(run);
     const startMs = run.time.nowMs();
-    const keys = await probeKeys(run, timeoutMs, (_, wait) => this.#wait(wait));
+    const keys = await probeKeys(run, timeoutMs, (_, wait) => this.#wait({ ...wait, isRecovery }));
     if (signal.aborted || tracker.hasFailed) return;
 
     if (timeline.open.length > 0) history.record("keys", keys);
@@ -756,6 +767,7 @@ class ActionInterpreter {
     count,
     countDone,
     timeoutMs,
+    isRecovery,
     isRequired = false,
   }: ClientWait): Promise<void> {
     const run = this.#run;
@@ -771,6 +783,7 @@ class ActionInterpreter {
         missing: [`${unit} at ${present.join(", ")}`],
       }),
       timeoutMs,
+      isRecovery,
       poll: () => countDone() >= count,
       listLost: () => listLostWriting(run, ANY_WRITE),
     });

@@ -31,6 +31,7 @@ import { findStatedFailover } from "../core/database.js";
 import {
   hasUpgrades,
   insertInstruction,
+  isReadBack,
   isWalk,
   listEffects,
   listFaults,
@@ -38,6 +39,7 @@ import {
   type PickTrial,
   type ServiceWithout,
   type Trial,
+  type TrialEnd,
   type TrialReport,
 } from "../core/trial.js";
 import { listReplaceable, wait } from "../plan/cast.js";
@@ -50,7 +52,7 @@ import { beginRun, connectClients, prepareRun, type Run, type RunInput } from ".
 import { awaitFirstService, runTrial, type TrialOutcome } from "./run-trial.js";
 import { listHungNodes, restartIfStuck } from "./serving.js";
 import { TrialFaults } from "./trial-faults.js";
-import { ExitWatch, watchLag, watchLeader } from "./watches.js";
+import { ExitWatch, notePrograms, watchLag, watchLeader } from "./watches.js";
 
 /**
  * Measures the baseline, runs the trials of the plan, and reads everything back. All events are
@@ -67,6 +69,7 @@ export async function runTrials(input: RunInput, measure = measureBaseline): Pro
 
   try {
     await connectClients(connected);
+    await notePrograms(connected);
     const failover = input.failover ?? findStatedFailover(input.database, input.test.nemesis);
     const measuring = { ...connected, signal: AbortSignal.any([signal, exits.crashed.signal]) };
     const takeBaseline = async () => ({
@@ -76,6 +79,8 @@ export async function runTrials(input: RunInput, measure = measureBaseline): Pro
     const run = beginRun(connected, await takeBaseline());
 
     exits.recordIn(run);
+    const noteStop = (): void => history.record("stopping", null);
+    input.signal.addEventListener("abort", noteStop, { signal: watching.signal });
     watchLag(run, watching.signal);
     watchLeader(run, watching.signal);
 
@@ -148,9 +153,8 @@ async function runEachTrial(run: Run): Promise<void> {
     untested.push(...outcome.untested);
     await noteFailover(run, trial, outcome);
     const { effective, hasRecovered } = outcome;
-    const report = { effects: listEffects(effective), isWhole: hasRecovered };
-    const hasStalled = outcome.hasStalled || undefined;
-    run.observer.trialEnded({ ...report, hasStalled, isLast: !hasRecovered });
+    const end = hasRecovered ? nameReadBackEnd(outcome) : "cut";
+    run.observer.trialEnded({ effects: listEffects(effective), end, isLast: !hasRecovered });
 
     const { failover } = run.baseline;
     next = await trials.next({ ...outcome, failover, elapsedMs: time.nowMs() - startMs });
@@ -192,15 +196,14 @@ async function runPickedTrials(run: Run, pickTrial: PickTrial): Promise<void> {
 
     const failover = await noteFailover(run, trial, outcome);
     const isRead = outcome.hasRecovered && (await readBack(run, trial));
+    const end = isRead && !outcome.isCut ? nameReadBackEnd(outcome) : "cut";
     return {
       situations: run.plan.kind === "written" ? listSettled(run) : undefined,
-      hasStalled: outcome.hasStalled || undefined,
-      lostFailover: hasLostFailover(run, trial, outcome) || undefined,
       effects: listEffects(outcome.effective),
       aim: countAim(run, trial, outcome),
       failover,
       ...(trial.purpose === "survival" && (await describeServices(run, outcome))),
-      isWhole: isRead && !outcome.isCut,
+      end: hasLostFailover(run, trial, outcome) ? "no-takeover" : end,
       isLast:
         !isRead ||
         run.endTrials.aborted ||
@@ -224,12 +227,17 @@ async function runPickedTrials(run: Run, pickTrial: PickTrial): Promise<void> {
     // A violation does not end a series of trials, because a later one may show another defect.
     const reports: TrialReport[] = [];
     for (const trial of [...(picked.earlier ?? []), picked.trial]) {
-      if (reports.at(-1)?.isWhole !== false) reports.push(await runAndReport(number(trial)));
+      if (reports.every(({ end }) => isReadBack(end))) {
+        reports.push(await runAndReport(number(trial)));
+      }
     }
     picked = await pickTrial(joinReports(reports));
   }
   history.record("left-out", { untested, faults: [] });
 }
+
+const nameReadBackEnd = ({ hasStalled }: TrialOutcome): TrialEnd =>
+  hasStalled ? "stalled" : "whole";
 
 /** The report of the last trial of a series, with what the earlier ones have gone through. */
 const joinReports = (reports: readonly TrialReport[]): TrialReport =>
@@ -237,7 +245,7 @@ const joinReports = (reports: readonly TrialReport[]): TrialReport =>
     ...later,
     effects: union(earlier.effects, later.effects),
     situations: union(earlier.situations ?? [], later.situations ?? []),
-    hasStalled: earlier.hasStalled ?? later.hasStalled,
+    end: later.end === "whole" ? earlier.end : later.end,
     isLast: earlier.isLast || later.isLast,
   }));
 
@@ -284,10 +292,10 @@ function blameMachineFor(run: Run, outage: Outage, starvedShare?: number): strin
   const soFar = run.readHistory?.();
   const record = soFar && readRunRecord(soFar);
   const wait = { index: to, time: 1e6 * toMs, waitedMs: toMs - fromMs, starvedShare };
-  return record ? blameMachine(record, wait) : null;
+  return (record && blameMachine(record, wait)?.why) ?? null;
 }
 
-/** As in `TrialReport`. Before its first takeover, the followers of a cluster may not be able to vote yet. */
+/** As in `TrialEnd`. Before its first takeover, the followers of a cluster may not be able to vote yet. */
 function hasLostFailover(run: Run, trial: Trial, outcome: TrialOutcome): boolean {
   const blocked = findBlocked(trial, outcome);
   return (

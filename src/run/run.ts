@@ -17,6 +17,7 @@ import { watchCommands } from "../cluster/commands.js";
 import { NodeStartError } from "../cluster/node.js";
 import { OWN_PREFIX } from "../core/client.js";
 import type { StartedDatabase } from "../core/database.js";
+import { FORMAT } from "../core/format.js";
 import type { Log } from "../core/log.js";
 import type { RecordedMessage } from "../core/message.js";
 import { type RunObserver, SILENT_OBSERVER } from "../core/observer.js";
@@ -60,13 +61,13 @@ export async function run(
   const keyPrefix = OWN_PREFIX + startedAt.getTime().toString(36);
   const usesKeyPrefix = database.removeKeys !== undefined;
   const header = {
-    format: 2,
+    format: FORMAT,
     version: readVersionOfKvtest(),
     startedAt: startedAt.toISOString(),
     ...test,
     database: usesKeyPrefix ? { ...info, keyPrefix } : info,
     command: options.command,
-    like: options.like,
+    rerunStart: options.rerunStart,
     suite: options.suite,
   } as const;
   const { dir, config } = createRun(options.out, header, options.id ?? formatRunId(startedAt));
@@ -227,7 +228,8 @@ async function record(
   const history: HistoryWriter = new HistoryWriter(file, {
     time,
     onFailure(error) {
-      if (isDiskFull(dir, [errorMessage(error)])) {
+      // The cast is safe, because only the file system throws here.
+      if (isDiskFull(dir, []) || (error as NodeJS.ErrnoException).code === "ENOSPC") {
         history.record("unwritable", describeFullDisk(dir));
       }
       observer.warning(`cannot write ${file}, so the trials end: ${errorMessage(error)}`);
@@ -356,7 +358,7 @@ const GROWTH = { inSimulations: 1.1, betweenTrials: 1.5 };
 /** A full disk must not keep the run from reverting its faults and ending in order. */
 function saveTrials(dir: string, trials: readonly Trial[], observer: RunObserver): void {
   try {
-    writeJson(join(dir, RUN_FILES.faults), { trials });
+    writeJson(join(dir, RUN_FILES.faults), { format: FORMAT, trials });
   } catch (error) {
     observer.warning(`cannot write ${RUN_FILES.faults}: ${errorMessage(error)}`);
   }

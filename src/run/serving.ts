@@ -38,7 +38,6 @@ import type { Run } from "./run-context.js";
 import {
   ELECTIONS,
   findFailoverMs,
-  findRecoveryLimit,
   SHORT_TIMEOUT_MS,
   type Wait,
   type Waited,
@@ -57,6 +56,8 @@ export interface ServiceWait extends Wait {
   /** Says what is wrong, or "" if there is no reason to park the cluster yet. Default: what is lost. */
   readonly explain?: () => string | Promise<string>;
   readonly onParked?: () => void;
+  /** Whether it is now a wait for a recovery, which has that limit and can prove a hang. Default: no. */
+  readonly isRecovery?: () => boolean;
   /** The violation that the wait proves if it is in vain. Default: no service. */
   readonly suspected?: Pattern;
 }
@@ -77,12 +78,12 @@ export async function awaitServed(
     listLost = () => listLostWriting(run, { node: null, kind: "write" }),
     explain = async () => explainLost(run, await listLost()),
     suspected = "no service",
+    isRecovery = () => false,
   } = wait;
   const startMs = time.nowMs();
   let quietSinceMs = startMs;
   let isParked = false;
   let measureStarvation = (): number | undefined => undefined;
-  const isRecovery = (): boolean => wait.timeoutMs() === findRecoveryLimit(run);
 
   // While its search goes on, a parked cluster can wait at no cost. Only a limit of the user ends that
   // earlier. The longer time is shown from the beginning, so that the limit does not grow.
@@ -139,6 +140,10 @@ export async function awaitServed(
     measureStarvation = await watchStarvation(run);
     const again = await waitFor(run, { ...wait, poll });
     isDone = again.isDone;
+    if (isDone) {
+      const example = `the wait for ${wait.what} took ${formatDuration(waitedMs + again.waitedMs)}`;
+      history.record("excused", { reason: "busy-machine", example });
+    }
     waitedMs += again.waitedMs;
     load = { starvedShare: measureStarvation(), aloneMs: again.waitedMs };
   }
@@ -298,15 +303,16 @@ export const listHungNodes = async (run: Run): Promise<readonly string[]> =>
  * The definition may send all writes to a node that no longer leads, and that is not the fault of the
  * database.
  */
-async function isMisrouted({ prober, clients, test, observer }: Run, lost: Lost): Promise<boolean> {
+async function isMisrouted(run: Run, lost: Lost): Promise<boolean> {
+  const { prober, clients, test, observer, history } = run;
   const canAskNodes = prober !== null && clients.openDirect && clients.serving === "each";
   if (!canAskNodes || !lost.some(({ kind }) => kind === ANY_WRITE.kind)) return false;
 
   const writers = await prober.listWriters(test.nodes, "direct");
   if (writers.length > 0) {
-    observer.warning(
-      `the writes of the clients fail, but ${writers.join(", ")} accepts them; try writeNodes: leader`,
-    );
+    const example = `the writes of the clients fail, but ${writers.join(", ")} accepts them`;
+    observer.warning(`${example}; try writeNodes: leader`);
+    history.record("excused", { reason: "wrong-route", example });
   }
   return writers.length > 0;
 }

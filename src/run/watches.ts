@@ -5,12 +5,16 @@
 
 import { availableParallelism } from "node:os";
 import { sumBy } from "es-toolkit";
+import { errorMessage } from "../../checker/base/text.js";
+import { readCause } from "../../checker/run/exit-cause.js";
 import { TICK_MS } from "../../checker/run/machine.js";
 import type { NodeExit } from "../../checker/run/run-record.js";
 import { type ProcessorTimes, readProcessorTimes } from "../../nemesis/host/processes.js";
 import { sleepUntil } from "../../nemesis/timeout.js";
 import { READ_ONLY, READ_ONLY_ADVICE } from "../cluster/node-files.js";
+import { RUN_FILES } from "../directory/files.js";
 import { describeFullDisk, isDiskFull } from "../directory/full-disk.js";
+import { savePrograms } from "../directory/programs.js";
 import { noteLeader, reportsLeader } from "./find-leader.js";
 import type { ConnectedRun, Run } from "./run-context.js";
 
@@ -42,7 +46,7 @@ export class ExitWatch {
 
 function recordExit(run: Run, exit: NodeExit): void {
   const { history, tracker, observer } = run;
-  const isExplained = checkDisk(run, exit.log);
+  const isExplained = checkDisk(run, [readCause(exit).why]);
   if (exit.allowed === null && exit.state === "running" && !tracker.hasFailed && !isExplained) {
     observer.violation(`${exit.node} exited by itself (${exit.status}).`);
   }
@@ -51,22 +55,42 @@ function recordExit(run: Run, exit: NodeExit): void {
 
 /**
  * Records an event and returns true if the disk of the run is full, or the file boundary has
- * refused a write. It is called before a failure is recorded that either would explain. `output` is
- * what the nodes have logged or replied.
+ * refused a write. It is called before a failure is recorded that either would explain. `errors` are
+ * those of that failure itself: what else a node has logged explains nothing.
  */
 export function checkDisk(
   { dir, test, history }: Pick<Run, "dir" | "test" | "history">,
-  output: readonly string[] = [],
+  errors: readonly string[] = [],
 ): boolean {
   if (dir === undefined || test.simulated === true) return false;
 
   // The fault "disk" causes the same errors on purpose.
-  const lines = test.nemesis.faults.includes("disk") ? [] : output;
+  const lines = test.nemesis.faults.includes("disk") ? [] : errors;
   const isFull = isDiskFull(dir, lines);
   if (!isFull && !lines.some((line) => READ_ONLY.test(line))) return false;
 
-  history.record("unwritable", isFull ? describeFullDisk(dir) : READ_ONLY_ADVICE);
+  if (isFull) history.record("unwritable", describeFullDisk(dir));
+  else history.record("read-only", READ_ONLY_ADVICE);
   return true;
+}
+
+/** Saves what the nodes run, so that no results of another program are taken for those of this one. */
+export async function notePrograms({ dir, test, system, observer }: ConnectedRun): Promise<void> {
+  // The programs of the reference store are a part of kvtest.
+  const isLocal = test.simulated !== true && test.network !== "hosts";
+  if (dir === undefined || !isLocal || test.database.name === "reference") return;
+
+  const listed = await Promise.all(
+    system.targets.map(async (one) => one.processes?.().catch(() => [])),
+  );
+  try {
+    savePrograms(
+      dir,
+      listed.flatMap((all = []) => all.map(({ pid }) => pid)),
+    );
+  } catch (error) {
+    observer.warning(`cannot write ${RUN_FILES.programs}: ${errorMessage(error)}`);
+  }
 }
 
 /**

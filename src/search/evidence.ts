@@ -3,22 +3,26 @@
 import { formatList } from "../../checker/base/text.js";
 import type { Remark } from "../../checker/run/run-record.js";
 import type { Validity } from "../../checker/verdict.js";
-import { SLOW_DISK } from "../core/trial.js";
+import { isReadBack, SLOW_DISK } from "../core/trial.js";
 import type { NextStep } from "../diagnosis/advice.js";
 import type { Share } from "../plan/shares.js";
+import type { ClusterRecord } from "../record/cluster.js";
+import { keepSettled, listJobs, type SearchRecord } from "../record/records.js";
+import type { JobLabel, TrialRecord } from "../record/trial.js";
 import {
-  type ClusterRecord,
-  type JobLabel,
-  listClusterRecords,
-  listJobs,
-  listTrialRecords,
-  type SearchRecord,
-  type TrialRecord,
-} from "../record/records.js";
+  type Judge,
+  selectClusters,
+  type WeighedCluster,
+  type WeighedTrial,
+  weighRecords,
+} from "../record/weigh.js";
 
 /** What the search knows about a share. */
 export interface SearchShare
   extends Pick<Share, "name" | "share" | "effects" | "hasShortWalk" | "isDrawnFirst"> {
+  /** What a picture calls its trials, and their test if that is not the suite's own. Default: its name, and none. */
+  readonly mix?: string;
+  readonly workload?: string;
   /** What a verdict calls it. Default: its name. */
   readonly title?: string;
   /** The name of the test that its trials need. A cluster has only one. */
@@ -44,81 +48,93 @@ export type Lack = { readonly share: string; readonly tries: number } & (
       /** The cluster has ended without a verdict after this job, which has not passed since. */
       readonly kind: "verdict";
       readonly job: JobLabel;
-      readonly cluster: ClusterRecord;
+      readonly cluster: WeighedCluster;
     }
 );
 
 /**
- * Lists what a pass lacks. The trials of a cluster count unless it has ended without a verdict, so the
- * list can grow when one does.
+ * Lists what a pass lacks. The trials of a cluster that still runs are taken to count, so the list can
+ * grow when that ends without a verdict.
  */
 export function listLacks(
   shares: readonly SearchShare[],
   records: readonly SearchRecord[],
+  judge?: Judge,
 ): readonly Lack[] {
-  const trials = listTrialRecords(records);
-  const undecided = listClusterRecords(records).filter(({ status }) => status === "unknown");
-  const uncounted = new Set(undecided.map(({ cluster }) => cluster));
-  const counted = trials.filter(({ cluster }) => !uncounted.has(cluster));
-  const used = new Set(trials.map(({ cluster }) => cluster));
-  const failedEarly = listClusterRecords(records).filter(
-    ({ cluster, status }) => status !== "valid" && !used.has(cluster),
+  const weighed = weighRecords(records, judge);
+  // The job of a stopped cluster is given out again.
+  const trials = weighed.trials.filter(({ cluster }) => cluster?.standing !== "stopped");
+  const ofVerdicts = selectClusters(weighed, "undecided", "suspect").flatMap(
+    (cluster) => findLackOfVerdict(cluster, trials, records) ?? [],
   );
-
-  const ofVerdicts = undecided.flatMap((cluster): Lack | [] => {
-    // A drawn test may be unable to decide anything, which says nothing against the database.
-    if (cluster.whole && cluster.summary?.hasStalled === false) return [];
-    const job = cluster.whole ?? trials.findLast((one) => one.cluster === cluster.cluster);
-    if (job === undefined) return [];
-
-    const isRepetition = ({ share, number, isRepeated }: JobLabel): boolean =>
-      isRepeated === true && share === job.share && number === job.number;
-    if (counted.some((one) => isRepetition(one) && one.isWhole)) return [];
-    const tries = listJobs(records).filter(isRepetition).length;
-    return { kind: "verdict", share: job.share, tries, job, cluster };
-  });
+  const failedEarly = selectClusters(weighed, "failed", "undecided", "suspect")
+    .filter((cluster) => cluster.trials.length === 0)
+    .map(({ record }) => record.first?.share);
 
   const ofShares = shares.flatMap(({ name: share, subject, effects, count }): readonly Lack[] => {
-    const own = trials.filter((trial) => trial.share === share);
+    const own = trials.filter(({ record }) => record.share === share);
     // A whole test aims at no situation, so each of its trials is all that its share asks for.
-    const tried = own.filter(({ isAimed }) => isAimed || count !== undefined);
-    const aimed = tried.filter((one) => one.isWhole && !uncounted.has(one.cluster));
-    const checked = [...tried, ...own.filter(({ mayCount }) => mayCount)];
-    const isReached = checked.some((one) => !uncounted.has(one.cluster) && hasReached(one));
-    // The trials of a whole test have one number, and are one try.
-    const tries = new Set(tried.map(({ cluster, number }) => `${cluster} ${number}`)).size;
+    const tried = own.filter(({ record }) => record.purpose === "situation" || count !== undefined);
+    const checked = [...tried, ...own.filter(({ record }) => record.purpose === "candidate")];
     const situation: Lack = {
       kind: "situation",
       share,
-      tries,
-      isUntouched: checked.length === 0 && !failedEarly.some(({ first }) => first?.share === share),
-      aim: aimed.at(-1)?.aim,
+      // The trials of a whole test have one number, and are one try.
+      tries: new Set(tried.map(({ record }) => `${record.cluster} ${record.number}`)).size,
+      isUntouched: checked.length === 0 && !failedEarly.includes(share),
+      aim: tried.findLast(hasRun)?.record.aim,
     };
 
     // Any trial of the same test may show an effect.
     const siblings = shares.filter((one) => one.subject === subject).map(({ name }) => name);
-    const shown = counted.flatMap((trial) => (siblings.includes(trial.share) ? trial.effects : []));
+    const shown = trials
+      .filter(({ record, worth }) => worth !== "doubtful" && siblings.includes(record.share))
+      .flatMap(({ record }) => record.effects);
     const idle = effects
       .filter((effect) => !shown.includes(effect))
       .map((effect) => {
-        const asked = own.filter((trial) => trial.effect === effect);
+        const asked = own.filter(({ record }) => record.effect === effect);
         return { kind: "effect", share, effect, tries: asked.length } as const;
       });
-    return isReached ? idle : [situation, ...idle];
+    return checked.some(hasReached) ? idle : [situation, ...idle];
   });
   return [...ofVerdicts, ...ofShares];
 }
 
-/** A trial must be whole, except that the end of the time may cut a drawn walk short after its situation. */
-function hasReached({ isWhole, mayCount, aim }: TrialRecord): boolean {
-  if (aim === undefined) return isWhole;
+/** The last job of a cluster without a verdict must pass on another one. */
+function findLackOfVerdict(
+  cluster: WeighedCluster,
+  trials: readonly WeighedTrial[],
+  records: readonly SearchRecord[],
+): Lack | null {
+  const { whole, summary } = cluster.record;
+  // A drawn test may be unable to decide anything, which says nothing against the database.
+  if (whole !== undefined && summary?.hasRecovered === true) return null;
+  const job = whole ?? cluster.trials.at(-1);
+  if (job === undefined) return null;
+
+  const isRepetition = ({ share, number, isRepeated }: JobLabel): boolean =>
+    isRepeated === true && share === job.share && number === job.number;
+  if (trials.some((one) => isRepetition(one.record) && hasRun(one))) return null;
+  const tries = listJobs(records).filter(isRepetition).length;
+  return { kind: "verdict", share: job.share, tries, job, cluster };
+}
+
+/** Whether the trial has run to its end, on a cluster that has a verdict or may still get one. */
+const hasRun = ({ record, worth }: WeighedTrial): boolean =>
+  worth !== "doubtful" && isReadBack(record.end);
+
+/** A trial must have run, except that the end of the time may cut a drawn walk short after its situation. */
+function hasReached(trial: WeighedTrial): boolean {
+  const { aim, purpose } = trial.record;
+  if (aim === undefined) return hasRun(trial);
 
   const isSettled = aim.count > 0 || aim.isRuledOut === true;
-  return isSettled && (isWhole || mayCount === true);
+  return isSettled && (hasRun(trial) || (purpose === "candidate" && trial.worth !== "doubtful"));
 }
 
 /** Why a pass can do without it, if it can. It is then listed as not tested. */
-export function excuse(lack: Lack): Remark | null {
+export function waive(lack: Lack): Remark | null {
   if (lack.tries === 0) return null;
 
   // Nobody has asked for slow disks, and a store need not write its files with system calls.
@@ -139,8 +155,12 @@ export interface SearchVerdict {
   readonly status: Validity;
   /** The clusters that the verdict rests on. It is empty if evidence is all that is missing. */
   readonly deciding: readonly ClusterRecord[];
+  /** Why the first of them has no verdict, as the judge has said. */
+  readonly doubt?: string;
   /** What is missing, if no cluster says so itself. */
   readonly missing?: { readonly because: string; readonly nextStep: NextStep };
+  /** Set if the search has ended before it had tried all that is missing. */
+  readonly isUnfinished?: boolean;
   /** The cluster that `missing` describes, if it has failed without a history. */
   readonly suspect?: ClusterRecord;
   readonly untested: readonly Remark[];
@@ -153,52 +173,48 @@ export interface SearchVerdict {
 export function judgeSearch(
   shares: readonly SearchShare[],
   records: readonly SearchRecord[],
+  judge?: Judge,
 ): SearchVerdict {
-  const clusters = listClusterRecords(records);
-  const select = (wanted: Validity) => clusters.filter(({ status }) => status === wanted);
   // The trials of a cluster that was stopped before its verdict show nothing.
-  const ended = new Set(clusters.map(({ cluster }) => cluster));
-  const judged = records.filter(({ cluster }) => ended.has(cluster));
+  const settled = keepSettled(records);
+  const weighed = weighRecords(settled, judge);
   const titles = new Map(shares.map(({ name, title }) => [name, title]));
-  const lacks = listLacks(shares, judged).map((lack) => ({
+  const lacks = listLacks(shares, settled, judge).map((lack) => ({
     ...lack,
     share: titles.get(lack.share) ?? lack.share,
   }));
-  const untested = lacks.flatMap((lack) => excuse(lack) ?? []);
-  const conclude = (status: Validity, deciding: readonly ClusterRecord[]): SearchVerdict => ({
+  const conclude = (status: Validity, deciding: readonly WeighedCluster[]): SearchVerdict => ({
     status,
-    deciding,
-    untested: status === "valid" ? untested : [],
+    deciding: deciding.map(({ record }) => record),
+    doubt: status === "unknown" ? deciding[0]?.because : undefined,
+    untested: status === "valid" ? lacks.flatMap((lack) => waive(lack) ?? []) : [],
   });
 
-  if (select("invalid").length > 0) return conclude("invalid", select("invalid"));
-  const open = lacks.filter((lack) => excuse(lack) === null);
+  const failed = selectClusters(weighed, "failed");
+  if (failed.length > 0) return conclude("invalid", failed);
 
-  // A drawn test has settings of its own, so the other clusters do not show that it could have worked.
-  const withoutFailover = listTrialRecords(records).filter(({ lostFailover }) => lostFailover);
-  const suspect = select("unknown").find(
-    ({ cluster, isSuspect, whole }) =>
-      whole === undefined && (isSuspect || withoutFailover.some((one) => one.cluster === cluster)),
-  );
-  if (suspect?.summary !== undefined) return conclude("unknown", [suspect]);
-  if (suspect !== undefined && select("valid").length > 0) {
+  const passed = selectClusters(weighed, "passed");
+  const [suspect] = selectClusters(weighed, "suspect");
+  if (suspect?.record.summary !== undefined) return conclude("unknown", [suspect]);
+  if (suspect !== undefined && passed.length > 0) {
     const because = `Other clusters have worked, but one has ended with this error: ${suspect.because}`;
     return {
       ...conclude("unknown", []),
-      suspect,
+      suspect: suspect.record,
       missing: { because, nextStep: "one-cluster-did-not-work" },
     };
   }
-  if (open.length === 0 && select("valid").length > 0) return conclude("valid", select("valid"));
+  const open = lacks.filter((lack) => waive(lack) === null);
+  if (open.length === 0 && passed.length > 0) return conclude("valid", passed);
 
   // A cluster that has no verdict, or did not start, explains why the others fell short.
-  const undecided = open.flatMap((lack) => (lack.kind === "verdict" ? lack.cluster : []));
-  if (undecided.length > 0) return conclude("unknown", undecided.slice(-1));
+  const unrepeated = open.flatMap((lack) => (lack.kind === "verdict" ? lack.cluster : []));
+  if (unrepeated.length > 0) return conclude("unknown", unrepeated.slice(-1));
+  const undecided = selectClusters(weighed, "undecided", "suspect");
   const wasUntried = open.length === 0 || open.some(({ tries }) => tries === 0);
-  if (wasUntried && select("unknown").length > 0) {
-    return conclude("unknown", select("unknown").slice(-1));
-  }
-  return { ...conclude("unknown", []), missing: explainLacks(open) };
+  if (wasUntried && undecided.length > 0) return conclude("unknown", undecided.slice(-1));
+  const isUnfinished = wasUntried || undefined;
+  return { ...conclude("unknown", []), missing: explainLacks(open), isUnfinished };
 }
 
 function explainLacks(lacks: readonly Lack[]): SearchVerdict["missing"] {

@@ -2,25 +2,23 @@
 
 import { minBy, sumBy } from "es-toolkit";
 import { SLOW_DISK } from "../core/trial.js";
-import { countRoom } from "./policy.js";
-import {
-  type JobLabel,
-  listClusterRecords,
-  listJobs,
-  listTrialRecords,
-  type SearchRecord,
-} from "../record/records.js";
-import { excuse, type Lack, listLacks, type SearchShare } from "./evidence.js";
+import { listJobs, listTrialRecords, type SearchRecord } from "../record/records.js";
+import { isNeeded, type JobLabel } from "../record/trial.js";
+import { type Judge, selectClusters, weighRecords } from "../record/weigh.js";
+import { type Lack, listLacks, type SearchShare, waive } from "./evidence.js";
+import { type ClusterState, countRoom } from "./policy.js";
 
 /** How the shares of a search stand when a cluster asks for a job. */
 export interface ShareState {
   readonly shares: readonly SearchShare[];
   readonly records: readonly SearchRecord[];
+  /** Default: a cluster is judged by its verdict. */
+  readonly judge?: Judge;
   /** The jobs of the other clusters, for how long they have had them, and whether they only wait. */
   readonly running: readonly {
     readonly job: JobLabel;
     readonly tookMs: number;
-    isParked?: boolean;
+    readonly place?: ClusterState["place"];
   }[];
   /** The number of other clusters, with those that start or end. */
   readonly others: number;
@@ -68,9 +66,9 @@ export function chooseJob(state: ShareState): JobLabel | null {
 
   // A second cluster without a verdict settles that there is no pass. After a violation, the search
   // goes on for further defects.
-  const lacks = listLacks(shares, records);
+  const lacks = listLacks(shares, records, state.judge);
   const isDoubted = lacks.some(({ kind, tries }) => kind === "verdict" && tries > 0);
-  const isViolated = listClusterRecords(records).some(({ status }) => status === "invalid");
+  const isViolated = selectClusters(weighRecords(records, state.judge), "failed").length > 0;
   if (isDoubted && !isViolated && !goesOn) return null;
 
   // Each share then still gets its first trial, so that one defect hides no other.
@@ -84,7 +82,7 @@ export function chooseJob(state: ShareState): JobLabel | null {
   const isDue = (lack: Lack): boolean => {
     if (hasFailed) return lack.kind === "situation" && lack.isUntouched;
     if (lack.kind === "effect" && lack.effect === SLOW_DISK) return lack.tries === 0;
-    return lack.tries < (isOver && excuse(lack) === null ? TRIES : TRIES - 1);
+    return lack.tries < (isOver && waive(lack) === null ? TRIES : TRIES - 1);
   };
   // The first walk of a share may be a drawn one, which can still bring all that is lacking.
   const isTaken = ({ share }: Lack): boolean =>
@@ -95,13 +93,13 @@ export function chooseJob(state: ShareState): JobLabel | null {
     subject === null || shares.some((one) => one.name === share && one.subject === subject);
   const first = due.find(({ share }) => isOwn(share)) ?? (isFirst ? undefined : due[0]);
   if (first?.kind === "verdict") {
-    const { share, number: same, isAimed, effect, isShort, mayCount } = first.job;
-    return { share, number: same, isAimed, effect, isShort, mayCount, isRepeated: true };
+    const { share, number: same, purpose, effect, isShort } = first.job;
+    return { share, number: same, purpose, effect, isShort, isRepeated: true };
   }
 
   const draw = (share: string): JobLabel => {
-    const mayCount = lacks.some((lack) => lack.share === share && lack.kind === "situation");
-    return { share, number: number(share), ...(mayCount && { mayCount }) };
+    const isLacking = lacks.some((lack) => lack.share === share && lack.kind === "situation");
+    return { share, number: number(share), purpose: isLacking ? "candidate" : undefined };
   };
   if (first !== undefined) {
     const share = shares.find(({ name }) => name === first.share)!;
@@ -114,7 +112,7 @@ export function chooseJob(state: ShareState): JobLabel | null {
     return {
       share: share.name,
       number: number(share.name),
-      isAimed: first.kind === "situation",
+      purpose: first.kind,
       effect: own.find((lack) => lack.kind === "effect")?.effect,
       ...(isShort && { isShort }),
     };
@@ -134,7 +132,3 @@ export function chooseJob(state: ShareState): JobLabel | null {
   );
   return behind === undefined ? null : draw(behind.name);
 }
-
-/** Whether a pass waits for this job. It then runs to its end, also after the time is over. */
-export const isNeeded = ({ isAimed, effect, isRepeated }: JobLabel): boolean =>
-  isAimed === true || effect !== undefined || isRepeated === true;

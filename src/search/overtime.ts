@@ -3,9 +3,9 @@
 import { maxBy, sumBy } from "es-toolkit";
 import { estimateDuration, type Instruction, type Trial } from "../core/trial.js";
 import { drawTrial } from "../plan/shares.js";
+import { listTrialRecords, type SearchRecord } from "../record/records.js";
+import { isNeeded, type TrialRecord } from "../record/trial.js";
 import type { Overtime, SearchState } from "./policy.js";
-import { listTrialRecords, type SearchRecord, type TrialRecord } from "../record/records.js";
-import { isNeeded } from "./next-job.js";
 import type { SubjectShare } from "./shares.js";
 
 interface NeededShares {
@@ -37,7 +37,8 @@ function measurePace(shares: readonly SubjectShare[], records: readonly SearchRe
   const failover = findFailover(records);
   const ended = listTrialRecords(records).flatMap((trial) => {
     const share = shares.find(({ name }) => name === trial.share);
-    if (share === undefined || "draw" in share || !isNeeded(trial) || trial.wasParked) return [];
+    const hasWaited = trial.end === "late" || trial.end === "waiting";
+    if (share === undefined || "draw" in share || !isNeeded(trial) || hasWaited) return [];
 
     const drawn = drawTrial(share.resolved, share.own, { ...trial, failover });
     return { tookMs: trial.tookMs, usualMs: estimateDuration([drawn]) };
@@ -67,7 +68,7 @@ function estimateTrials(
     if ("draw" in share || share.resolved.test.simulated) return [];
 
     const running = others.find(({ job }) => job?.share === share.name && isNeeded(job));
-    const next = { number: 0, isAimed: true, isShort: share.hasShortWalk };
+    const next = { number: 0, purpose: "situation", isShort: share.hasShortWalk } as const;
     const request = { ...(running?.job ?? next), failover };
     return { trial: drawTrial(share.resolved, share.own, request), tookMs: running?.tookMs ?? 0 };
   });

@@ -1,20 +1,17 @@
 /**
  * What a command wants from the search. The search runs jobs and keeps records. The gate, a sweep and
- * the reruns each have a policy, which says what runs next and what the records prove.
+ * the reruns each have a policy, which says what runs next.
  */
 
 import type { ResolvedTest } from "../core/resolved-test.js";
 import type { PickedTrial } from "../core/trial.js";
 import type { RunControls } from "../harness/run-controls.js";
-import {
-  type JobLabel,
-  listClusterRecords,
-  listTrialRecords,
-  type SearchRecord,
-} from "../record/records.js";
+import { blamesDefinition } from "../record/cluster.js";
+import { listClusterRecords, listTrialRecords, type SearchRecord } from "../record/records.js";
+import type { JobLabel } from "../record/trial.js";
 
-/** The part of a policy that the search asks while it runs. Both functions are pure. */
-export interface Scheduler {
+/** Both functions are pure. */
+export interface Policy {
   /**
    * The job for the cluster that asks, or for a new one. A cluster ends if it gets null, or a job
    * with another subject. The search ends when no cluster runs and a new one would get null.
@@ -23,11 +20,6 @@ export interface Scheduler {
   next(state: SearchState): Job | null;
   /** Whether a cluster is to be stopped at once. It then proves nothing, unless it has found a violation. */
   isObsolete(cluster: ClusterState, state: SearchState): boolean;
-}
-
-export interface Policy<Verdict> extends Scheduler {
-  /** What the records prove. It is pure, so the records may come from several processes. */
-  judge(records: readonly SearchRecord[]): Verdict;
 }
 
 /** A piece of work for one cluster. Its parts are drawn only if the job is taken. */
@@ -70,8 +62,8 @@ export interface ClusterState {
   readonly suspected?: string;
   /** If it is parked: the time until that wait is in vain, or 0 if this is not known. */
   readonly waitLeftMs?: number;
-  /** Whether another cluster has taken its place meanwhile. */
-  readonly hasNoPlace: boolean;
+  /** Whether it still has its place in the pool, or has given that to another cluster while it waits. */
+  readonly place: "held" | "given up";
 }
 
 export interface SearchState {
@@ -158,8 +150,8 @@ export function countRoom(records: readonly SearchRecord[]): number {
     )
     // Once other clusters have worked, a drawn test has failed for its own settings.
     .filter(({ whole }) => whole === undefined || trials.length === 0)
-    .map(({ isMistake, neighbours }) =>
-      isMistake && trials.length === 0 ? 0 : Math.ceil(neighbours / 2),
+    .map((one) =>
+      blamesDefinition(one) && trials.length === 0 ? 0 : Math.ceil(one.neighbours / 2),
     );
   return Math.min(...limits);
 }

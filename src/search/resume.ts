@@ -7,16 +7,12 @@ import { readdirSync } from "node:fs";
 import { basename, join } from "node:path";
 import { takeWhile, uniq } from "es-toolkit";
 import { SILENT_OBSERVER } from "../core/observer.js";
-import type { FinishedRun } from "../run/result.js";
-import {
-  type ClusterRecord,
-  keepSettled,
-  listTrialRecords,
-  type RunSummary,
-  type SearchRecord,
-  type TrialRecord,
-} from "../record/records.js";
+import type { ClusterEnd, ClusterRecord, RunSummary } from "../record/cluster.js";
+import { keepSettled, listTrialRecords, type SearchRecord } from "../record/records.js";
 import { summarizeRun } from "../record/summary.js";
+import type { TrialRecord } from "../record/trial.js";
+import type { FinishedRun } from "../run/result.js";
+import { findSign } from "./cluster.js";
 import type { SubjectShare } from "./shares.js";
 
 /** The trials of a cluster that has no verdict. */
@@ -46,7 +42,7 @@ export const listEndedTrials = ({ trials }: OpenCluster): readonly TrialRecord[]
   takeWhile(trials, ({ isLast }) => isLast !== true);
 
 /** The verdict that an open cluster gets afterwards, and the trials that it covers. */
-export interface LateVerdict extends Pick<ClusterRecord, "status" | "because" | "summary"> {
+export interface LateVerdict extends Pick<ClusterRecord, "end" | "status" | "because" | "summary"> {
   readonly trials: readonly TrialRecord[];
 }
 
@@ -83,7 +79,9 @@ interface StoppedSearch {
 
 /** Checks the histories of the clusters that have no verdict, and returns the records that they add. */
 export async function recoverRecords(search: StoppedSearch): Promise<readonly SearchRecord[]> {
-  const { judgeFailedRun, judgeFirstTrials } = await import("../check/judge-run.js");
+  const { judgeFailedRun, judgeFirstTrials, judgeUnfinishedRun } = await import(
+    "../check/judge-run.js"
+  );
   const { out, records, shares, summarize = summarizeRun } = search;
   // A drawn test is a single job, which begins again. The reruns of a defect keep their own file.
   const open = listOpenClusters(records).flatMap((cluster) => {
@@ -92,21 +90,28 @@ export async function recoverRecords(search: StoppedSearch): Promise<readonly Se
   });
   const options = { allowUntested: false, observer: SILENT_OBSERVER };
   const verdicts: LateVerdict[] = [];
-  const describeVerdict = (run: Omit<FinishedRun, "interrupted" | "warnings">) => ({
+  const describeVerdict = (
+    run: Omit<FinishedRun, "interrupted" | "warnings">,
+    end: ClusterEnd = { kind: "judged" },
+  ): Omit<LateVerdict, "trials"> & { readonly summary: RunSummary } => ({
+    end,
     status: run.verdict.status,
     because: run.verdict.because,
     summary: summarize({ ...run, interrupted: true, warnings: [] }),
   });
 
-  // A killed process may have recorded a violation in a history, and not yet in its results.
+  // A killed process may have recorded a violation or a hang in a history, and not yet in its results.
   const proven: string[] = [];
   for (const folder of listUnjudgedFolders(search)) {
     const dir = join(out, folder);
-    const judged = await judgeFailedRun(dir, options);
-    if (judged === null) continue;
+    const failed = await judgeFailedRun(dir, options);
+    const judged = failed ?? (await judgeUnfinishedRun(dir, options));
+    const sign = judged && !failed ? findSign(judged) : null;
+    if (judged === null || (failed === null && sign === null)) continue;
 
     const trials = open.find((one) => one.folder === folder)?.trials ?? [];
-    verdicts.push({ ...describeVerdict({ ...judged, dir }), trials });
+    const end = sign === null ? undefined : ({ kind: "suspect", sign } as const);
+    verdicts.push({ ...describeVerdict({ ...judged, dir }, end), trials });
     proven.push(folder);
   }
 

@@ -4,34 +4,48 @@
  * This file only keeps the records and the time. A policy decides what runs, and what that proves.
  */
 
-import { rmSync } from "node:fs";
 import { basename } from "node:path";
 import { partition } from "es-toolkit";
-import { findDetails } from "../../checker/checks.js";
 import { completeObserver, type RunObserver } from "../core/observer.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import type { PickedTrial, PickTrial, TrialReport } from "../core/trial.js";
 import { readSuspicion, type Suspicion, UsageError } from "../core/usage-error.js";
-import { describeExample } from "../diagnosis/diagnosis-text.js";
 import { nameSignature } from "../diagnosis/signature.js";
-import { listLogForms } from "../directory/log-contrast.js";
+import { describeExample } from "../diagnosis/story-text.js";
 import type { RunControls } from "../harness/run-controls.js";
 import { describeRunError } from "../harness/worker.js";
-import type { FinishedRun } from "../run/result.js";
-import type { ClusterState, Job, Scheduler, SearchState } from "./policy.js";
-import { type PoolOptions, runPool, type Slot } from "./pool.js";
+import {
+  blamesDefinition,
+  type ClusterEnd,
+  type ClusterRecord,
+  type RunSummary,
+} from "../record/cluster.js";
 import {
   keepSettled,
   listClusterRecords,
-  type RunSummary,
+  listEndedClusters,
   type SearchRecord,
-  type TrialRecord,
 } from "../record/records.js";
-import { measureStory } from "../record/stories.js";
 import { summarizeRun } from "../record/summary.js";
+import type { TrialRecord } from "../record/trial.js";
+import type { FinishedRun } from "../run/result.js";
+import {
+  AGE_MAX_MS,
+  type Cluster,
+  describeCluster,
+  hasOwnTrials,
+  nameClusterEnd,
+  nameTrialEnd,
+  type RunOutcome,
+  readStopReason,
+  stopCluster,
+} from "./cluster.js";
+import { isWorthKeeping, removeFolder } from "./folders.js";
+import type { Job, Policy, SearchState } from "./policy.js";
+import { type PoolOptions, runPool, type Slot } from "./pool.js";
 
 export interface SearchOptions extends Pick<PoolOptions<Job>, "jobs" | "out" | "signal"> {
-  readonly policy: Scheduler;
+  readonly policy: Policy;
   /** Whether the first violation stops all clusters. */
   readonly failFast: boolean;
   /** The records of an earlier process, from which this search goes on. */
@@ -76,54 +90,12 @@ const TICK_MS = 1000;
  * is lost for good. The test then ends within five seconds, with its report.
  */
 const AFTER_PROOF_MS = 3000;
-/**
- * A cluster is replaced at this age. No trial deletes its data, so an older one could fill its disk,
- * and the database would be blamed for the outage.
- */
-export const AGE_MAX_MS = 5 * 60_000;
-/** Of the clusters that have ended in the same way, so many keep their folders. */
-const FOLDERS_MAX = 4;
-
-interface Cluster {
-  readonly number: number;
-  /** The job that it has started for. Its later jobs have the same subject and group. */
-  readonly first: Job;
-  /** A simulated cluster gets its only job before it starts. */
-  readonly isSimulated: boolean;
-  readonly startedMs: number;
-  readonly stop: AbortController;
-  readonly slot: Slot;
-  /** The job that it runs, or starts for. Null if it is about to end. */
-  job: Job | null;
-  /** When that job began. Null while the cluster starts. */
-  jobBeganMs: number | null;
-  neighbours: number;
-  /** Its successful operations, when their number last grew, and how long after that it was last seen. */
-  served: { readonly count: number; readonly atMs: number; readonly silentMs: number };
-  /** Set if it was stopped for being one too many. Another cluster then gets its job. */
-  isDropped: boolean;
-  /** Set while its trial only waits for the database. */
-  isParked: boolean;
-  /** As in `ClusterState`. */
-  suspected?: string;
-  /** When the limit of that wait is over, if it is known. */
-  waitEndsMs?: number;
-  /** Set if another cluster has taken its place meanwhile. It then ends after that trial. */
-  hasNoPlace: boolean;
-  /** Set if it was stopped during its wait, so that another suspect gets the processors. */
-  isEvicted?: boolean;
-  /** Its run directory, once it has one. */
-  dir?: string;
-}
 
 /** A cluster that has failed before its first trial, for which the store or the definition is to blame. */
 interface FailedStart {
   readonly cluster: Cluster;
   readonly suspicion: Suspicion;
 }
-
-/** Whether the cluster runs the trials of its own test, and gets none from the search. */
-const hasOwnTrials = ({ first }: Cluster): boolean => first.drawTrial === undefined;
 
 class Search {
   readonly records: SearchRecord[];
@@ -166,12 +138,9 @@ class Search {
   /** As in `MakeRoom`. */
   #makeRoom(cluster: Cluster, stopped: AbortSignal, stopsParked = false): Promise<void> {
     // The pool looks for work again only when a cluster ends.
-    cluster.hasNoPlace = true;
+    cluster.place = "given up";
     const others = [...this.#clusters].filter((one) => one !== cluster);
-    for (const other of stopsParked ? others : []) {
-      other.isEvicted = true;
-      other.stop.abort();
-    }
+    for (const other of stopsParked ? others : []) stopCluster(other, "room");
     return new Promise((resolve) => {
       this.#needingRoom.set(cluster, resolve);
       stopped.addEventListener("abort", () => resolve());
@@ -184,7 +153,7 @@ class Search {
   #giveRoom(): void {
     const [giveToFirst] = this.#needingRoom.values();
     const isIdle = (one: Cluster): boolean =>
-      !one.isEvicted && (one.isParked || this.#needingRoom.has(one));
+      readStopReason(one) !== "room" && (one.wait !== null || this.#needingRoom.has(one));
     if ([...this.#clusters].every(isIdle)) giveToFirst?.();
   }
 
@@ -215,9 +184,9 @@ class Search {
     const state = this.#describe(null);
     for (const cluster of this.#clusters) {
       const startsInVain =
-        cluster.jobBeganMs === null && !cluster.isParked && this.choose(cluster) === null;
+        cluster.jobBeganMs === null && cluster.wait === null && this.choose(cluster) === null;
       if (startsInVain || policy.isObsolete(describeCluster(cluster, performance.now()), state)) {
-        cluster.stop.abort();
+        stopCluster(cluster, "obsolete");
       }
     }
 
@@ -225,16 +194,13 @@ class Search {
     // youngest cluster has the least to lose, unless a trial of it counts already. One that has stopped
     // serving may itself be the cause of the load, so the others make room for it.
     const surplus = [...this.#clusters].findLast(
-      ({ number, slot, served, isParked }) =>
-        !isParked &&
+      ({ number, slot, served, wait }) =>
+        wait === null &&
         !this.records.some((one) => one.cluster === number) &&
         served.silentMs < TICK_MS / 2 &&
         slot.isSurplus(),
     );
-    if (surplus !== undefined) {
-      surplus.isDropped = true;
-      surplus.stop.abort();
-    }
+    if (surplus !== undefined) stopCluster(surplus, "surplus");
     onTick?.(state);
   }
 
@@ -253,9 +219,8 @@ class Search {
       jobBeganMs: job.drawTrial === undefined ? performance.now() : null,
       neighbours: 0,
       served: { count: 0, atMs: 0, silentMs: 0 },
-      isDropped: false,
-      isParked: false,
-      hasNoPlace: false,
+      wait: null,
+      place: "held",
     };
     this.#clusters.add(cluster);
     for (const one of this.#clusters) {
@@ -292,9 +257,9 @@ class Search {
     this.#needingRoom.delete(cluster);
     this.#giveRoom();
     if (this.#speaker === cluster) this.#speaker = null;
+    const stopper = slot.signal.aborted ? "user" : readStopReason(cluster);
+    this.#endCluster(cluster, outcome, nameClusterEnd(outcome, stopper));
     const suspicion = "error" in outcome ? readSuspicion(outcome.error) : undefined;
-    const isDiscarded = signal.aborted && suspicion === undefined && !cluster.isEvicted;
-    this.#endCluster(cluster, outcome, isDiscarded);
     if (suspicion === undefined) return;
 
     this.#failedStarts = [...this.#failedStarts, { cluster, suspicion }];
@@ -316,7 +281,11 @@ class Search {
       if (dir === undefined || judged === null) continue;
 
       if (!this.#hasViolation) observer.violation(describeExample(judged.violations[0]!.violation));
-      this.#endCluster(cluster, { ...judged, dir, interrupted: false, warnings: [] }, false);
+      this.#endCluster(
+        cluster,
+        { ...judged, dir, interrupted: false, warnings: [] },
+        { kind: "judged" },
+      );
     }
   }
 
@@ -331,15 +300,17 @@ class Search {
         given.phase(name, detail);
       },
       waiting: (pattern, leftMs) => {
-        cluster.isParked = true;
-        cluster.waitEndsMs = leftMs && performance.now() + leftMs;
-        cluster.suspected = pattern && nameSignature({ pattern });
+        cluster.wait = {
+          suspected: pattern && nameSignature({ pattern }),
+          endsMs: leftMs && performance.now() + leftMs,
+        };
         // Most waits for a first write end at once, and the cluster can then run many trials.
-        if (pattern !== "missed first write") cluster.hasNoPlace ||= slot.park();
+        const mayLeave = pattern !== "missed first write" && cluster.place === "held";
+        if (mayLeave && slot.park()) cluster.place = "given up";
         this.#giveRoom();
       },
       note: (text) => {
-        if (cluster.isParked && (this.#speaker ??= cluster) !== cluster) return;
+        if (cluster.wait !== null && (this.#speaker ??= cluster) !== cluster) return;
         given.note(text);
       },
       progress(counts) {
@@ -360,18 +331,18 @@ class Search {
     const nowMs = performance.now();
     if (ended === null) {
       this.#startMs = nowMs - cluster.startedMs;
-      cluster.isParked = false;
+      cluster.wait = null;
       if (!cluster.isSimulated) cluster.job = this.choose(cluster);
-      if (cluster.job === null) cluster.stop.abort();
+      if (cluster.job === null) stopCluster(cluster, "obsolete");
     } else {
       this.#endTrial(cluster, ended);
       const mustEnd =
         ended.isLast ||
-        cluster.isDropped ||
-        cluster.hasNoPlace ||
+        readStopReason(cluster) === "surplus" ||
+        cluster.place === "given up" ||
         nowMs - cluster.startedMs > AGE_MAX_MS ||
         cluster.slot.isSurplus();
-      cluster.isParked &&= ended.isLast;
+      if (!ended.isLast) cluster.wait = null;
       const next = mustEnd ? null : this.choose(cluster);
       cluster.job = next?.subject === cluster.first.subject ? next : null;
     }
@@ -382,7 +353,8 @@ class Search {
   }
 
   #endTrial(cluster: Cluster, ended: TrialReport): void {
-    if (cluster.isDropped) return;
+    // Another cluster gets its job.
+    if (readStopReason(cluster) === "surplus") return;
 
     const nowMs = performance.now();
     const { label, group } = cluster.job!;
@@ -392,101 +364,75 @@ class Search {
       group,
       ...label,
       ...ended,
+      end: nameTrialEnd(ended.end, cluster),
       tookMs: Math.round(nowMs - cluster.jobBeganMs!),
       endedMs: Math.round(nowMs - this.#beganMs),
       folder: cluster.dir && basename(cluster.dir),
-      wasParked: cluster.isParked,
-      clusters: Math.max(1, [...this.#clusters].filter(({ hasNoPlace }) => !hasNoPlace).length),
+      clusters: Math.max(1, [...this.#clusters].filter(({ place }) => place === "held").length),
     };
     cluster.jobBeganMs = nowMs;
     this.#record(record);
   }
 
-  #endCluster(
-    cluster: Cluster,
-    outcome: FinishedRun | { error: unknown },
-    wasStopped: boolean,
-  ): void {
+  #endCluster(cluster: Cluster, outcome: RunOutcome, end: ClusterEnd): void {
     const { number, first, neighbours, job, jobBeganMs } = cluster;
     const run = "error" in outcome ? null : outcome;
-    const status = run?.verdict.status ?? "unknown";
+    const status = end.kind === "judged" ? run!.verdict.status : "unknown";
     if (status !== "valid" && this.#reporter === cluster) this.#reporter = null;
 
-    // A cluster that the search has stopped proves nothing, unless it has found a violation. What an
-    // interrupted one has recorded stays for the user.
-    const isInterrupted = this.#options.signal?.aborted === true;
-    if (wasStopped && status !== "invalid" && !(isInterrupted && run !== null)) {
-      if (run !== null) rmSync(run.dir, { recursive: true, force: true });
-      return;
+    // A cluster that was stopped before its history began has shown nothing.
+    if (end.kind === "stopped" && run === null) return;
+    if (end.kind !== "stopped" && job !== null && jobBeganMs !== null && !hasOwnTrials(cluster)) {
+      this.#endTrial(cluster, { effects: [], end: "cut", isLast: true });
     }
-    if (job !== null && jobBeganMs !== null && !hasOwnTrials(cluster)) {
-      this.#endTrial(cluster, { effects: [], isWhole: false, isLast: true });
-    }
+    if ("error" in outcome && outcome.error instanceof UsageError) this.mistake ??= outcome.error;
 
-    const record = {
+    const record: ClusterRecord = {
       kind: "cluster",
       cluster: number,
       group: first.group,
       neighbours,
+      end,
       status,
+      because: "error" in outcome ? describeRunError(outcome.error) : outcome.verdict.because,
       tookMs: Math.round(performance.now() - cluster.startedMs),
       first: first.label,
       whole: hasOwnTrials(cluster) ? first.label : undefined,
       endedMs: Math.round(performance.now() - this.#beganMs),
-      wasInterrupted: isInterrupted && status === "unknown",
-      wasParked: cluster.isParked,
-    } as const;
-    if ("error" in outcome) {
-      const { error } = outcome;
-      if (error instanceof UsageError) this.mistake ??= error;
-      this.#record({
-        ...record,
-        because: describeRunError(error),
-        isMistake: error instanceof UsageError,
-        isSuspect: readSuspicion(error) !== undefined || cluster.isEvicted === true,
-      });
-      return;
-    }
-
-    const summary = this.#summarize(cluster, outcome);
-    const { because, verdicts } = outcome.verdict;
-    const hasHung = verdicts.some(({ checker }) => checker === "recovered");
-    const hasDiffered = findDetails(verdicts, "converges")?.isExcused === true;
-    const isSuspect =
-      status === "unknown" && (hasHung || hasDiffered || cluster.isEvicted === true);
-    this.#record({ ...record, because, summary, isSuspect });
+      summary: run === null ? undefined : this.#summarize(cluster, run, end),
+    };
+    this.#record(record);
     if (status === "invalid") this.#stopAfterViolation(null);
+
+    const isUnexplained =
+      end.kind === "judged" || (end.kind === "not-started" && !blamesDefinition(record));
+    if (status === "unknown" && isUnexplained && neighbours > 0 && record.whole === undefined) {
+      this.#options.observer.note?.(
+        `A cluster that ran beside others has no verdict: ${record.because}`,
+      );
+    }
   }
 
-  /** Sums up the run of a cluster, and removes its folder if enough clusters have ended in the same way. */
-  #summarize(cluster: Cluster, run: FinishedRun): RunSummary {
-    const { summarize = summarizeRun } = this.#options;
+  /** Sums up the run of a cluster, and removes its folder unless that is still of use. */
+  #summarize(cluster: Cluster, run: FinishedRun, end: ClusterEnd): RunSummary {
+    const { summarize = summarizeRun, signal } = this.#options;
     const summary = summarize(run);
-    const alike = listClusterRecords(this.records)
-      .filter(({ group }) => group === cluster.first.group)
-      .flatMap(({ summary: other }) => (other?.dir && hasEndedAlike(other, summary) ? other : []));
-    const isKept =
-      alike.length < FOLDERS_MAX ||
-      hasShorterStory(summary, alike) ||
-      this.#reporter === cluster ||
-      // The process that goes on with the search checks the walks in that history.
-      this.#options.signal?.aborted === true ||
-      summary.logged !== null;
-    if (isKept) return summary;
+    // The process that goes on with the search checks the walks in that history.
+    if (signal?.aborted === true) return summary;
 
-    const logForms = listLogForms(run.dir);
-    rmSync(run.dir, { recursive: true, force: true });
-    return { ...summary, dir: null, logForms };
+    const earlier = listEndedClusters(this.records)
+      .filter(({ group }) => group === cluster.first.group)
+      .flatMap((other) => other.summary ?? []);
+    const { excuses, scorecard } = summary.outline;
+    const hasShownNothing = !excuses && scorecard.every(({ status }) => status !== "invalid");
+    const isIdle = end.kind === "stopped" && hasShownNothing;
+    const isKept = !isIdle && (this.#reporter === cluster || isWorthKeeping(summary, earlier));
+    return isKept ? summary : removeFolder(summary, run.dir);
   }
 
   #record(record: SearchRecord): void {
     this.records.push(record);
     this.#options.onRecord(record, this.#describe(null));
-    if (record.kind === "trial" || record.status !== "unknown" || record.neighbours === 0) return;
-
-    const { isMistake, isSuspect, wasInterrupted, whole, because } = record;
-    const note = `A cluster that ran beside others has no verdict: ${because}`;
-    if (!isMistake && !isSuspect && !wasInterrupted && !whole) this.#options.observer.note?.(note);
   }
 
   /** Passes on the first violation. */
@@ -501,32 +447,7 @@ class Search {
 
     this.#hasViolation = true;
     if (!this.#options.failFast) return;
-    for (const other of this.#clusters) if (other !== finder) other.stop.abort();
-    setTimeout(() => finder?.stop.abort(), AFTER_PROOF_MS).unref();
+    for (const other of this.#clusters) if (other !== finder) stopCluster(other, "obsolete");
+    setTimeout(() => finder && stopCluster(finder, "obsolete"), AFTER_PROOF_MS).unref();
   }
 }
-
-const describeCluster = (cluster: Cluster, nowMs: number): ClusterState => ({
-  number: cluster.number,
-  subject: cluster.first.subject,
-  group: cluster.first.group,
-  job: cluster.job?.label ?? null,
-  tookMs: nowMs - (cluster.jobBeganMs ?? cluster.startedMs),
-  isStarting: cluster.jobBeganMs === null,
-  isParked: cluster.isParked,
-  suspected: cluster.isParked ? cluster.suspected : undefined,
-  waitLeftMs: cluster.isParked ? Math.max(0, (cluster.waitEndsMs ?? 0) - nowMs) : undefined,
-  hasNoPlace: cluster.hasNoPlace,
-});
-
-const listSignatures = ({ findings }: RunSummary): string =>
-  findings.map(({ violation }) => violation.signature).join();
-
-const hasEndedAlike = (a: RunSummary, b: RunSummary): boolean =>
-  a.outline.title === b.outline.title && listSignatures(a) === listSignatures(b);
-
-/** Whether one of the stories of a run is shorter than that of each run which has ended alike. */
-const hasShorterStory = ({ findings }: RunSummary, alike: readonly RunSummary[]): boolean =>
-  findings.some(({ text }, i) =>
-    alike.every((other) => measureStory(text) < measureStory(other.findings[i]!.text)),
-  );

@@ -3,8 +3,9 @@
 import { sumBy } from "es-toolkit";
 import type { Subject } from "../config/further-tests.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
+import type { RunControls } from "../harness/run-controls.js";
 import { listShares, type Share } from "../plan/shares.js";
-import type { SearchShare } from "./evidence.js";
+import type { SearchShare, SearchVerdict } from "./evidence.js";
 
 /** A share whose jobs are single trials. Its clusters all have the same test. */
 export interface TrialShare extends SearchShare {
@@ -20,7 +21,7 @@ export interface DrawnTests {
   readonly draw: (
     number: number,
     leftMs: number,
-  ) => { readonly resolved: ResolvedTest; readonly command?: string };
+  ) => { readonly resolved: ResolvedTest; readonly command?: RunControls["command"] };
 }
 
 export type SubjectShare = TrialShare | (SearchShare & DrawnTests);
@@ -35,6 +36,8 @@ export function joinShares(subjects: readonly Subject[], drawn?: DrawnTests): Su
   const shares = subjects.flatMap(({ prefix, resolved, weight }, index) =>
     listShares(resolved).map((own) => ({
       name: prefix + own.name,
+      mix: own.name,
+      workload: index === 0 && prefix === "" ? undefined : resolved.test.workload.name,
       subject: String(index),
       share: drawn && drawn.count < Infinity ? 0 : weight * own.share,
       // Such a database draws its own faults, and need not feel them.
@@ -49,4 +52,18 @@ export function joinShares(subjects: readonly Subject[], drawn?: DrawnTests): Su
 
   const share = sumBy(shares, (one) => one.share) || 1;
   return [...shares, { ...drawn, name: DRAWN, subject: DRAWN, share, effects: [] }];
+}
+
+/** A whole search must have each fault that the user's definition says the database survives. */
+export function findUntestedPromise({ test, database }: ResolvedTest): SearchVerdict["missing"] {
+  const { omitted = [], trials = [] } = test.nemesis;
+  const untested = omitted.find(({ what }) =>
+    database.tolerance.survives?.some((one) => one === what),
+  );
+  if (untested === undefined || test.database.isBuiltIn || !trials.includes("all")) {
+    return undefined;
+  }
+
+  const because = `The definition lists ${untested.what} under \`survives\`, but that was not tested: ${untested.why}.`;
+  return { because, nextStep: "a-fault-had-no-effect" };
 }

@@ -54,6 +54,9 @@ const writtenVerdict = z.object({
   subject: subjectSchema.describe("What was tested."),
   scorecard: z.array(scoreSchema).describe("The rows of the summary."),
   violations: z.array(violationSchema).describe("The distinct defects, the most harmful first."),
+  excuses: storedVerdict.shape.excuses.describe(
+    "What was seen and did not count, by reason. Absent if all did.",
+  ),
   table: table.nullable().describe("The result of each trial, with a cell for each property."),
 } satisfies Record<keyof StoredVerdict, z.ZodType>);
 

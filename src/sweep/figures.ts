@@ -6,7 +6,7 @@ import { quantile, sortNumbers } from "../../checker/quantile.js";
 import type { LatencyValue } from "../../checker/run/performance-details.js";
 import { formatLatency } from "../../checker/run/performance-text.js";
 import { wilsonInterval } from "../../checker/staleness/wilson.js";
-import type { RequestCount, Speed } from "../record/records.js";
+import type { RequestCount, Speed } from "../record/cluster.js";
 
 /** How fast the reads or the writes of a setting were. Each latency is the median of its runs. */
 export interface JoinedSpeed extends Speed {

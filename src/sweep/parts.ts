@@ -9,8 +9,7 @@
 import { isDeepStrictEqual } from "node:util";
 import { omit, pick, uniq } from "es-toolkit";
 import { quoteArgument } from "../core/quote-argument.js";
-import { listGaps } from "../gate/merge-parts.js";
-import { describeLeftOut, findParts } from "../record/choose-parts.js";
+import { describeLeftOut, findParts, listGaps } from "../record/choose-parts.js";
 import {
   joinSearches,
   keepSettled,
@@ -24,12 +23,16 @@ import { reportSweep, type SweepReport } from "./report.js";
 import { isMeasuring, type SweepRecord } from "./review.js";
 
 /** Each process that begins or continues a sweep writes its scope, and then its records. */
-export type SweepLine = { readonly kind: "scope"; readonly scope: SweepScope } | SearchRecord;
+export type SweepLine =
+  | { readonly kind: "scope"; readonly scope: SweepScope }
+  /** A sweep without a scope could not be divided into parts, and has its finished table instead. */
+  | { readonly kind: "report"; readonly report: SweepReport }
+  | SearchRecord;
 
 type SweepFile = ResultsFile<SweepLine>;
 
 export const listRecords = (lines: readonly SweepLine[]): SearchRecord[] =>
-  lines.filter((line) => line.kind !== "scope");
+  lines.filter((line) => line.kind === "trial" || line.kind === "cluster");
 
 const findScope = ({ lines }: SweepFile): SweepScope | undefined =>
   lines.findLast((line) => line.kind === "scope")?.scope;
@@ -60,6 +63,9 @@ export function mergeSweep(paths: readonly string[]): SweepReport {
         ? null
         : "not the results of a sweep (kvtest ci --merge joins the others)",
   });
+  const finished = files[0]?.lines.find((line) => line.kind === "report");
+  if (finished !== undefined) return finished.report;
+
   const first = files.find(findScope) ?? files[0];
   const scope = first && findScope(first);
 

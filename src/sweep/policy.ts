@@ -2,10 +2,17 @@
 
 import { maxBy, sortBy, sumBy, takeWhile } from "es-toolkit";
 import type { CheckName } from "../../checker/judge.js";
+import {
+  keepSettled,
+  listClusterRecords,
+  listEndedClusters,
+  listTrialRecords,
+  type SearchRecord,
+} from "../record/records.js";
+import { isNeeded, type JobLabel } from "../record/trial.js";
 import { listLacks } from "../search/evidence.js";
-import { chooseJob, isNeeded, type ShareState, USUAL_TRIAL_MS } from "../search/next-job.js";
+import { chooseJob, type ShareState, USUAL_TRIAL_MS } from "../search/next-job.js";
 import { findOvertime } from "../search/overtime.js";
-import { createJob, describeShares, type GatePlan } from "../gate/policy.js";
 import {
   type ClusterState,
   type ClusterTest,
@@ -16,20 +23,13 @@ import {
   type SearchProgress,
   type SearchState,
 } from "../search/policy.js";
-import {
-  type JobLabel,
-  keepSettled,
-  listClusterRecords,
-  listTrialRecords,
-  type SearchRecord,
-} from "../record/records.js";
+import { createJob, describeShares, type SharePlan } from "../search/share-jobs.js";
 import { nameShare, type PlannedSetting, type PlannedSweep, SHARES } from "./plan.js";
 import { listBest } from "./recommendation.js";
 import { isOfSurvival, listViolations, nameFailure, reviewRecords } from "./review.js";
 import { judgeSweep, type SettingSummary } from "./rows.js";
 
-/** The verdict of a sweep is a row for each setting. */
-export const createSweepPolicy = (sweep: PlannedSweep): Policy<readonly SettingSummary[]> => ({
+export const createSweepPolicy = (sweep: PlannedSweep): Policy => ({
   next(state) {
     const plan = planSearch(sweep, state.records);
     const label = chooseSweepJob(sweep.settings, describeShares(plan, state));
@@ -41,8 +41,6 @@ export const createSweepPolicy = (sweep: PlannedSweep): Policy<readonly SettingS
 
   isObsolete: (cluster, state) =>
     waitsAfterFailure(cluster, state) || isOverdue(sweep, cluster, state),
-
-  judge: (records) => judgeSweep(sweep, records),
 });
 
 /** Once a setting has crashed or hung, nobody waits for its other clusters. */
@@ -69,7 +67,10 @@ function isOverdue(sweep: PlannedSweep, cluster: ClusterState, state: SearchStat
 }
 
 /** The time of a sweep counts from the end of the last whole run before the walks. */
-function planSearch({ settings, forMs }: PlannedSweep, records: readonly SearchRecord[]): GatePlan {
+function planSearch(
+  { settings, forMs }: PlannedSweep,
+  records: readonly SearchRecord[],
+): SharePlan {
   const shares = settings.flatMap((setting) => setting.shares);
   const isOfWalk = (record: SearchRecord): boolean =>
     "share" in record && shares.some((one) => one.name === record.share && !("draw" in one));
@@ -116,8 +117,8 @@ export function describeProgress(sweep: PlannedSweep, state: SearchState): Searc
 
   // The sweep waits for all that its favourite lacks, and for the needed walks that have begun.
   const overtimes = sweep.settings.flatMap((setting) => {
-    const { shares, records } = reviewRecords(setting, state.records);
-    const lacks = setting === favourite ? listLacks(shares, records) : [];
+    const { shares, records, judge } = reviewRecords(setting, state.records);
+    const lacks = setting === favourite ? listLacks(shares, records, judge) : [];
     const begun = state.others.flatMap(({ job }) =>
       job && isNeeded(job) && !job.endsInTime ? job : [],
     );
@@ -153,7 +154,7 @@ export function chooseSweepJob(
   for (const stage of [SHARES.figures, SHARES.load]) {
     const names = settings.map((setting) => nameShare(setting, stage));
     const isBusy = state.running.some(
-      ({ job, isParked }) => names.includes(job.share) && (simulated || !isParked),
+      ({ job, place }) => names.includes(job.share) && (simulated || place !== "given up"),
     );
     const job = isBusy && !simulated ? null : chooseWholeRun(names.filter(isWorthRunning), state);
     if (isBusy || job !== null) return job;
@@ -208,7 +209,7 @@ function chooseWalk(settings: readonly PlannedSetting[], state: ShareState): Job
 
   const offers = settings.flatMap((setting, i) => {
     const isOwn = state.subject === String(setting.index);
-    const { shares, records, missed, failure, undecided } = reviews[i]!;
+    const { shares, records, judge, missed, failure, undecided } = reviews[i]!;
     if ((state.isFirst && !isOwn) || (failure && !shareFailure) || undecided) return [];
 
     const isOpen = listOpenChecks(setting, state.records).length > 0;
@@ -219,6 +220,7 @@ function chooseWalk(settings: readonly PlannedSetting[], state: ShareState): Job
       ...state,
       shares,
       records,
+      judge,
       running,
       leftMs: isOpen ? state.leftMs : 0,
       subject: isOwn ? state.subject : null,
@@ -257,15 +259,15 @@ function findFavourite(
   if (settings[0]!.resolved.test.simulated) return undefined;
 
   const rows = judgeSweep({ settings }, state.records);
-  const ended = new Set(listClusterRecords(state.records).map(({ cluster }) => cluster));
+  const ended = new Set(listEndedClusters(state.records).map(({ cluster }) => cluster));
   const canPass = ({ status }: SettingSummary, i: number): boolean => {
     if (status !== "unknown") return status === "valid";
 
-    const { shares, records, undecided } = reviewRecords(settings[i]!, state.records);
+    const { shares, records, judge, undecided } = reviewRecords(settings[i]!, state.records);
     const isWorking =
       records.some(({ cluster }) => !ended.has(cluster)) ||
       state.running.some(({ job }) => shares.some(({ name }) => name === job.share));
-    const alone = { shares, records, running: [], others: 0, leftMs: 0, subject: String(i) };
+    const alone = { shares, records, judge, running: [], others: 0, leftMs: 0, subject: String(i) };
     return undecided === undefined && (isWorking || chooseJob(alone) !== null);
   };
   const [best] = listBest(rows.filter(canPass), rows);

@@ -1,17 +1,18 @@
 /** Reads the records of one setting as evidence, for its next job and for its row. Pure. */
 
 import { groupBy, minBy } from "es-toolkit";
-import type { ServiceWithout } from "../core/trial.js";
+import { isReadBack, type ServiceWithout } from "../core/trial.js";
 import type { Score } from "../diagnosis/scorecard.js";
-import type { SearchShare } from "../search/evidence.js";
+import { type ClusterRecord, isAbandonedWait, type RunSummary } from "../record/cluster.js";
 import {
-  type ClusterRecord,
-  type JobLabel,
   listClusterRecords,
+  listEndedClusters,
   listTrialRecords,
-  type RunSummary,
   type SearchRecord,
 } from "../record/records.js";
+import type { JobLabel } from "../record/trial.js";
+import { type Judge, selectClusters, type WeighedCluster, weighRecords } from "../record/weigh.js";
+import type { SearchShare } from "../search/evidence.js";
 import { nameShare, type SettingScope, SHARES } from "./plan.js";
 
 /** In a merged sweep, a record also has the number of its part. */
@@ -28,8 +29,10 @@ export interface Review {
   readonly shares: readonly SearchShare[];
   /** The records of its walks, and of their clusters. */
   readonly records: readonly SearchRecord[];
+  /** Says whether the trials of a cluster count. */
+  readonly judge: Judge;
   /** The clusters that have run a whole test. */
-  readonly wholeRuns: readonly ClusterRecord[];
+  readonly wholeRuns: readonly WeighedCluster[];
   /** The violations for which it cannot be recommended, whatever else it shows. */
   readonly missed: readonly Score[];
   /** Its first crash or hang. */
@@ -37,7 +40,7 @@ export interface Review {
   /** The cluster that has shown it. */
   readonly failed: ClusterRecord | undefined;
   /** A whole run that says why walks would be in vain, as when the nodes do not start. */
-  readonly undecided: ClusterRecord | undefined;
+  readonly undecided: WeighedCluster | undefined;
 }
 
 /** How many nodes may be down while the others read and write every key that is tried. */
@@ -60,11 +63,11 @@ export const violates = (cluster: ClusterRecord, name: string): boolean =>
 export const isNeeded = ({ shown }: SettingScope, { isExpected, checker }: Score): boolean =>
   isExpected && !shown.some((check) => check === checker);
 
-/** The clusters of this setting, as they were recorded. */
+/** The clusters of this setting. What one has violated stays so, even if it was stopped later. */
 export const listClusters = (
   { index }: SettingScope,
   records: readonly SearchRecord[],
-): readonly ClusterRecord[] => listClusterRecords(records).filter(({ group }) => group === index);
+): readonly ClusterRecord[] => listEndedClusters(records).filter(({ group }) => group === index);
 
 /** The scores that the runs of this setting have violated. */
 export const listViolations = (
@@ -77,36 +80,44 @@ export const isMeasuring = (setting: SettingScope, { whole }: ClusterRecord): bo
   whole?.share === nameShare(setting, SHARES.figures);
 
 /**
- * A cluster also expects what only the table needs, and ends at a violation of that too. So its status
- * in a review says only whether its trials count.
+ * A cluster also expects what only the table needs, and ends at a violation of that too. So the judge
+ * of a review says only whether its trials count.
  */
 export function reviewRecords(setting: SettingScope, all: readonly SearchRecord[]): Review {
   const own = all.filter((record) => record.group === setting.index);
   const violated = listViolations(setting, own);
-  const clusters = listClusterRecords(own).map((cluster): ClusterRecord => {
+  const judge: Judge = (cluster) => {
     const doubt = findDoubt(setting, cluster, violated);
-    return { ...cluster, status: doubt === undefined ? "valid" : "unknown", because: doubt ?? "" };
-  });
+    return { status: doubt === undefined ? "valid" : "unknown", because: doubt ?? "" };
+  };
+  const clusters = listClusterRecords(own);
 
   const shares = setting.shares.filter(({ count }) => count === undefined);
   const trials = listTrialRecords(own).filter((trial) =>
     shares.some(({ name }) => name === trial.share),
   );
-  const cutShort = splitByPart(clusters).flatMap(listCutShort);
-  const records = [...trials, ...clusters.filter(({ whole }) => whole === undefined)].filter(
-    (record) => !cutShort.some(({ cluster }) => cluster === record.cluster),
-  );
+  const cutShort = splitByPart(clusters).flatMap((ofPart) => listCutShort(ofPart, judge));
+  const records = [
+    ...trials,
+    ...listEndedClusters(own).filter(({ whole }) => whole === undefined),
+  ].filter((record) => !cutShort.some(({ cluster }) => cluster === record.cluster));
 
-  const wholeRuns = clusters.filter(({ whole }) => whole !== undefined);
+  const wholeRuns = weighRecords(
+    clusters.filter(({ whole }) => whole !== undefined),
+    judge,
+  ).clusters;
   const failed = clusters.find(({ summary }) => summary?.problem?.status === "invalid");
   return {
     shares: shares.filter((share) => isDue(setting, share, own)),
     records,
+    judge,
     wholeRuns,
     missed: violated.filter((score) => isNeeded(setting, score)),
     failure: failed?.summary!.problem,
     failed,
-    undecided: wholeRuns.find((one) => one.status === "unknown" && listViolated(one).length === 0),
+    undecided: wholeRuns.find(
+      ({ standing, record }) => standing !== "passed" && listViolated(record).length === 0,
+    ),
   };
 }
 
@@ -121,7 +132,7 @@ function findDoubt(
   violated: readonly Score[],
 ): string | undefined {
   const { summary, because } = cluster;
-  if (summary === undefined) return because;
+  if (summary === undefined || isAbandonedWait(cluster)) return because;
   if (summary.problem !== undefined) return summary.problem.because;
   if (isMeasuring(setting, cluster)) return undefined;
 
@@ -135,12 +146,14 @@ function findDoubt(
 }
 
 /** The first violation of a kind may cut its cluster short. Its trials are then simply made again. */
-function listCutShort(clusters: readonly ClusterRecord[]): readonly ClusterRecord[] {
+function listCutShort(clusters: readonly ClusterRecord[], judge: Judge): readonly ClusterRecord[] {
   const isFirstToRefute = (cluster: ClusterRecord): boolean =>
     listViolated(cluster).some(
       ({ name }) => clusters.find((one) => violates(one, name)) === cluster,
     );
-  return clusters.filter((cluster) => cluster.status === "unknown" && isFirstToRefute(cluster));
+  // But no violation takes back a wait that was in vain.
+  const undecided = selectClusters(weighRecords(clusters, judge), "undecided");
+  return undecided.map(({ record }) => record).filter(isFirstToRefute);
 }
 
 /** Groups are worth a try only after each node was away alone, which also shows how long to wait. */
@@ -166,7 +179,7 @@ function listTried(
   name: string,
 ): readonly ServiceWithout[] {
   const walks = listTrialRecords(records).filter(
-    (trial) => trial.isWhole && trial.services && trial.share === nameShare(setting, name),
+    (trial) => isReadBack(trial.end) && trial.services && trial.share === nameShare(setting, name),
   );
   const latest = splitByPart(walks).map((own) => own.at(-1)!.services!);
   return minBy(latest, (services) => services.filter(({ blocked }) => !blocked).length) ?? [];

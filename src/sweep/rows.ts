@@ -3,20 +3,17 @@
 import { sortBy, sumBy, uniqBy } from "es-toolkit";
 import { formatList } from "../../checker/base/text.js";
 import type { Untested } from "../../checker/run/completion.js";
+import type { Excuse } from "../../checker/run/excuses.js";
 import { toValidity, type Validity } from "../../checker/verdict.js";
 import type { Setting } from "../config/axes.js";
 import { parseExpectation } from "../core/expectation.js";
 import type { Guarantees } from "../core/guarantees.js";
 import { joinScores, LOST, type Score, STALE } from "../diagnosis/scorecard.js";
+import type { ClusterRecord, RequestCount } from "../record/cluster.js";
+import { keepSettled, listTrialRecords, type SearchRecord } from "../record/records.js";
+import { sumExcuses } from "../record/summary.js";
+import { weighRecords } from "../record/weigh.js";
 import { judgeSearch, type SearchVerdict } from "../search/evidence.js";
-import {
-  type ClusterRecord,
-  keepSettled,
-  listClusterRecords,
-  listTrialRecords,
-  type RequestCount,
-  type SearchRecord,
-} from "../record/records.js";
 import { type JoinedSpeed, joinRequests, joinSpeeds } from "./figures.js";
 import type { SettingScope, SweepScope } from "./plan.js";
 import {
@@ -35,7 +32,7 @@ import {
 
 export const LINEARIZABLE = "linearizable";
 
-export const UNFINISHED = "The sweep ended before it was tested.";
+const UNFINISHED = "The sweep ended before it was tested.";
 
 /** A row of the scorecard, for all runs of a setting. `isExpected` says whether it is part of the goal. */
 export interface Property extends Score {
@@ -43,6 +40,8 @@ export interface Property extends Score {
   readonly guarantee: string | null;
   /** The guarantee that a run has refuted, if there is one. */
   readonly broken?: string;
+  /** Set if its status is unknown only because walks are missing: no run so far has violated it. */
+  readonly hasHeldSoFar?: boolean;
   /** The folder of a run that violates it. */
   readonly example?: string;
 }
@@ -91,6 +90,8 @@ export interface SettingSummary {
   /** A sentence on what its guarantees rest on, if they need anything special. */
   readonly assumes?: string;
   readonly untested: readonly Untested[];
+  /** What its runs have seen, and did not count against it. Absent if there is nothing. */
+  readonly excuses?: readonly Excuse[];
   /** The folders of the runs that were kept. */
   readonly dirs: readonly string[];
 }
@@ -103,7 +104,7 @@ export const judgeSweep = (
 
 /** What the properties of a setting rest on. */
 interface Evidence {
-  /** All its clusters. One that was interrupted counts only for its violations. */
+  /** All its clusters. One that was stopped counts only for its violations. */
   readonly clusters: readonly ClusterRecord[];
   /** The clusters with faults whose trials count. */
   readonly counted: readonly ClusterRecord[];
@@ -114,14 +115,16 @@ interface Evidence {
 function summarizeSetting(setting: SettingScope, all: readonly SearchRecord[]): SettingSummary {
   const { values, guarantees } = setting;
   const review = reviewRecords(setting, keepSettled(all));
-  const { shares, records, wholeRuns } = review;
-  const search = shares.length > 0 ? judgeSearch(shares, records) : null;
+  const { shares, records, judge, wholeRuns } = review;
+  const search = shares.length > 0 ? judgeSearch(shares, records, judge) : null;
 
   // The figures were measured, whatever became of the run afterwards.
-  const measuring = wholeRuns.filter((one) => one.summary && isMeasuring(setting, one));
-  const counted = [...listClusterRecords(records), ...wholeRuns].filter(
-    (one) => one.status === "valid" && !measuring.includes(one),
-  );
+  const measuring = wholeRuns
+    .map(({ record }) => record)
+    .filter((one) => one.summary && isMeasuring(setting, one));
+  const counted = [...weighRecords(records, judge).clusters, ...wholeRuns]
+    .filter(({ standing, record }) => standing === "passed" && !measuring.includes(record))
+    .map(({ record }) => record);
   const clusters = listClusters(setting, all);
   const lack = explainLack(setting, review, search);
   const properties = uniqBy(clusters.flatMap(listScores), ({ name }) => name).map((score) =>
@@ -148,6 +151,7 @@ function summarizeSetting(setting: SettingScope, all: readonly SearchRecord[]): 
     obstacle: listTrialRecords(all).findLast((one) => isOfSurvival(setting, one))?.aim?.obstacle,
     assumes: guarantees.assumes,
     untested: listUntested(setting, search, counted),
+    excuses: sumExcuses(all.filter(({ group }) => group === setting.index)),
     dirs: clusters.flatMap(({ summary }) => summary?.dir ?? []),
   };
 }
@@ -160,17 +164,17 @@ function explainLack(
 ): string | undefined {
   if (failure !== undefined) return "It was not tested further after its failure.";
 
-  const undecided = wholeRuns.find(({ status }) => status === "unknown");
+  const undecided = wholeRuns.find(({ standing }) => standing !== "passed");
   if (undecided !== undefined) return undecided.because;
 
   const missing = search?.missing;
   const isUnfinished =
     wholeRuns.length < sumBy(setting.shares, ({ count = 0 }) => count) ||
-    missing?.nextStep === "the-run-was-interrupted" ||
+    search?.isUnfinished === true ||
     (missed.length > 0 && missing !== undefined);
   if (isUnfinished) return UNFINISHED;
 
-  return search?.status === "unknown" ? (missing ?? search.deciding[0])?.because : undefined;
+  return search?.status === "unknown" ? (missing?.because ?? search.doubt) : undefined;
 }
 
 /** Joins what all runs say about one row of the scorecard. `first` is that row in one of them. */
@@ -198,9 +202,10 @@ function judgeProperty(
   if (lack === undefined && scorecards.length > 0) return { ...score, ...known };
 
   // What has held so far is shown, but the walks that are missing may still refute it.
-  const answer = score.status === "valid" ? `${score.answer}?` : "?";
+  const hasHeldSoFar = score.status === "valid" || undefined;
+  const answer = hasHeldSoFar ? `${score.answer}?` : "?";
   const detail = lack ?? "no run with faults has decided it";
-  return { name, checker, status: "unknown", answer, detail, ...known };
+  return { name, checker, status: "unknown", answer, detail, hasHeldSoFar, ...known };
 }
 
 /** What a cluster has left open because it ended at a violation is for the others to say. */

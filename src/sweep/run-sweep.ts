@@ -16,20 +16,15 @@ import { type RunObserver, SILENT_OBSERVER } from "../core/observer.js";
 import type { Scorecard } from "../diagnosis/scorecard.js";
 import { nameSignature } from "../diagnosis/signature.js";
 import { CLUSTERS_DIR } from "../directory/files.js";
-import { recoverRecords } from "../search/resume.js";
 import { requireResourcesOfAll } from "../harness/requirements.js";
+import type { RequestCount, RunSummary, Speed } from "../record/cluster.js";
+import { listClusterRecords, type SearchRecord } from "../record/records.js";
+import { openResultsFile } from "../record/results-file.js";
+import { summarizeRun } from "../record/summary.js";
 import type { FinishedRun } from "../run/result.js";
 import type { Job, SearchProgress } from "../search/policy.js";
-import {
-  listClusterRecords,
-  type RequestCount,
-  type RunSummary,
-  type SearchRecord,
-  type Speed,
-} from "../record/records.js";
-import { openResultsFile } from "../record/results-file.js";
+import { recoverRecords } from "../search/resume.js";
 import { runSearch } from "../search/search.js";
-import { summarizeRun } from "../record/summary.js";
 import { limitJobs, withRunner } from "../search/workers.js";
 import { CommonLoad } from "./common-load.js";
 import { SWEEP_RESULTS } from "./files.js";
@@ -38,7 +33,6 @@ import { nameShare, type PlannedSweep, type SettingScope, SHARES } from "./plan.
 import { createSweepPolicy, describeProgress, runsAlone } from "./policy.js";
 import { reportSweep, type SweepReport } from "./report.js";
 import { isMeasuring } from "./review.js";
-import { UNFINISHED } from "./rows.js";
 import { type WrittenSweep, writeSweep } from "./write-sweep.js";
 
 export interface SweepControls {
@@ -72,6 +66,7 @@ export async function runPlannedSweep(
     file: plan.fixed["db"] ?? "sweep",
     seed,
     part: plan.part,
+    note: observer.note,
     options: [formatArguments(plan.fixed), `--for ${plan.forMs}ms --runs ${plan.runs}`],
     tests: settings.map((one) => ({
       ...one,
@@ -80,7 +75,6 @@ export async function runPlannedSweep(
       unknown: "fail",
     })),
   });
-  if (earlier !== null) observer.note(`continuing the results in ${dir}`);
   append({ kind: "scope", scope: describeScope(plan) });
   const clusters = join(dir, CLUSTERS_DIR);
   mkdirSync(clusters, { recursive: true });
@@ -192,7 +186,7 @@ export async function runPlannedSweep(
 /** Says that a setting is left out, if this is the record of a measurement in which it did not run. */
 function explainEarlyEnd(setting: SettingScope, record: SearchRecord): string | undefined {
   const hasNotRun = record.kind === "cluster" && isMeasuring(setting, record) && !record.summary;
-  return hasNotRun && !record.wasInterrupted
+  return hasNotRun
     ? `${setting.name} cannot be tested, so it is left out: ${record.because}`
     : undefined;
 }
@@ -229,8 +223,7 @@ function summarizeWithFigures(run: FinishedRun): RunSummary {
     },
     problem: worst && {
       status: worst.status,
-      // The sweep itself stops the clusters of a refuted setting when its time is over.
-      because: worst.checker === "completed" && run.interrupted ? UNFINISHED : worst.because,
+      because: worst.because,
       signature: finding && nameSignature(finding),
     },
     figures: details

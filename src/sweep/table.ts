@@ -10,6 +10,7 @@ import {
   formatTable,
   wrap,
 } from "../../checker/base/text.js";
+import { describeExcuse } from "../../checker/run/excuses.js";
 import { formatSetting } from "../config/axes.js";
 import { STALE } from "../diagnosis/scorecard.js";
 import { formatSpeed } from "./figures.js";
@@ -57,8 +58,9 @@ const NOT_REFUTED = "not refuted";
 function formatLinearizable(setting: SettingSummary, all: readonly SettingSummary[]): string {
   const property = findProperty(setting, LINEARIZABLE);
   if (property === undefined) return "?";
-  if (!property.answer.startsWith("yes") || isGuaranteed(property, all)) return property.answer;
-  return property.answer.replace("yes", NOT_REFUTED);
+  const hasHeld = property.status === "valid" || property.hasHeldSoFar === true;
+  if (!hasHeld || isGuaranteed(property, all)) return property.answer;
+  return property.status === "valid" ? NOT_REFUTED : `${NOT_REFUTED}?`;
 }
 
 const SOME = "some";
@@ -180,10 +182,10 @@ export function listNotes(report: SweepReport, content: TableContent = "all"): r
   for (const one of settings) {
     const { name, properties, status, write, read, wasBusy, obstacle } = one;
     const open = listColumns(report)
+      .flatMap(({ title }) => findProperty(one, title) ?? [])
       .filter(
-        ({ format }) => content === "all" && status !== "unknown" && format(one).endsWith("?"),
-      )
-      .flatMap(({ title }) => findProperty(one, title) ?? []);
+        (property) => content === "all" && status !== "unknown" && property.status === "unknown",
+      );
     const notes = [
       ...Object.entries(groupBy(open, ({ detail }) => detail)).map(
         ([detail, same]) =>
@@ -194,6 +196,7 @@ export function listNotes(report: SweepReport, content: TableContent = "all"): r
         "? latency: too few requests succeeded within --time-limit",
       properties.some((one) => findNeeded(one) === "limit" && one.status === "invalid") &&
         "a limit also counts the time with faults, unlike the columns write and read",
+      ...(one.excuses ?? []).map((excuse) => `excused: ${describeExcuse(excuse)}`),
       obstacle && `? survives: ${obstacle}`,
       wasBusy && `the latencies may be too long, because ${machine} was at times too busy`,
     ];

@@ -16,4 +16,4 @@ export const listDrawnClusters = (out: string) =>
   readResultFiles(out)
     .flatMap(({ records }) => records)
     .filter((record) => record.kind === "cluster")
-    .filter(({ whole, wasInterrupted }) => whole !== undefined && !wasInterrupted);
+    .filter(({ whole, end }) => whole !== undefined && end.kind !== "stopped");

@@ -10,4 +10,4 @@ export const planStore = (options: object) => {
 
 /** As a run writes it to config.json. */
 export const addHeader = (test: TestSpec) =>
-  ({ format: 2, id: "x", version: "0", startedAt: "now", command: "kvtest run", ...test }) as const;
+  ({ format: 3, id: "x", version: "0", startedAt: "now", command: "kvtest run", ...test }) as const;

@@ -3,7 +3,10 @@ import type { Json } from "../../checker/base/json.js";
 import type { Exchange } from "../../src/core/client.js";
 import { formatExchange } from "../../src/core/exchange-text.js";
 import { DefiniteError } from "../../src/database/definition.js";
+import { ReplyForms } from "../../src/database/reply-forms.js";
 import type { HttpRequest } from "../../src/database/templates/http.js";
+import { findTemplates } from "../../src/database/templates/protocols.js";
+import { createTemplateClient } from "../../src/database/templates/template-client.js";
 import { createHttpClient, type Reply, serve } from "./http-store.js";
 
 const options = { signal: new AbortController().signal };
@@ -139,26 +142,24 @@ test("a string that another client wrote stays a string, although it looks like 
   expect(await createHttpClient(template, at).read("k", options)).toBe("5");
 });
 
-test("a huge or deeply nested reply is an error of its operation, and a long value is shortened", async () => {
+test("the size of a reply excuses nothing, and a long value is shortened", async () => {
   const bodies: { readonly [path: string]: string } = {
-    "/huge": "1".repeat(3 * 2 ** 20),
+    "/huge": "x".repeat(65 * 2 ** 20),
     "/deep": "[".repeat(200_000) + "]".repeat(200_000),
-    "/long": JSON.stringify("x".repeat(500_000)),
+    "/long": JSON.stringify("x".repeat(2 * 2 ** 20)),
   };
   const template = { read: PLAIN, write: PLAIN, dump: { path: "/deep" } };
-  const client = createHttpClient(template, await serve(({ path }) => [200, bodies[path]]));
-  await expect(client.read("huge", options)).rejects.toThrowErrorMatchingInlineSnapshot(
-    `[Error: the reply is larger than 1 MiB]`,
+  const forms = Object.assign(new ReplyForms(), { isLearning: false });
+  const at = await serve(({ path }) => [200, bodies[path]]);
+  const client = createTemplateClient(findTemplates({ http: template })!, at, { forms });
+  expect(await client.read("huge", options)).toEqual({
+    unexpectedReply: '"the reply is larger than 64 MiB"',
+  });
+  expect(await client.read("deep", options)).toHaveProperty("unexpectedReply");
+  await expect(client.dump?.({ ...options, prefix: "" })).rejects.toThrow(
+    "invalid reply (expected JSON)",
   );
-  await expect(client.read("deep", options)).rejects.toThrowErrorMatchingInlineSnapshot(
-    `[Error: the reply is nested more than 100 levels deep]`,
-  );
-  await expect(
-    client.dump?.({ ...options, prefix: "" }),
-  ).rejects.toThrowErrorMatchingInlineSnapshot(
-    `[Error: the reply is nested more than 100 levels deep]`,
-  );
-  expect(await client.read("long", options)).toMatch(/^"x{119}\.\.\. \(500002 characters\)$/);
+  expect(await client.read("long", options)).toMatch(/^"x{119}\.\.\. \(2097154 characters\)$/);
 });
 
 test("a client numbers its writes without gaps, and takes a new id after one that failed", async () => {

@@ -3,11 +3,8 @@ import type { Json } from "../../checker/base/json.js";
 import type { HistoryEvent } from "../../checker/history/event.js";
 import { pairEvents } from "../../checker/history/pair.js";
 import { judgeHistory } from "../../checker/judge.js";
-import {
-  describeExample,
-  explainFindings,
-  formatTrialTable,
-} from "../../src/diagnosis/diagnosis-text.js";
+import { explainFindings, formatTrialTable } from "../../src/diagnosis/diagnosis-text.js";
+import { describeExample } from "../../src/diagnosis/story-text.js";
 import { diagnose } from "../../src/diagnosis/violations.js";
 import { tellFirst } from "./first-story.js";
 

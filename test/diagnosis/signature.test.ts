@@ -2,11 +2,7 @@
 
 import { expect, test } from "vitest";
 import type { Pattern } from "../../checker/pattern.js";
-import {
-  addRerunTime,
-  describeBaseline,
-  formatDefectCommand,
-} from "../../src/diagnosis/defects.js";
+import { type Baseline, createDefect, describeBaseline } from "../../src/diagnosis/defects.js";
 import { PATTERN_NAMES } from "../../src/diagnosis/patterns.js";
 import { nameSignature, SIGNATURE_FORM, sortByHarm } from "../../src/diagnosis/signature.js";
 
@@ -93,14 +89,25 @@ test("the line of a defect names it unless it is the first, and allows the time 
   const like = "npx kvtest run --like runs/a";
   const baseline = { hits: 6, reruns: 9, isComplete: true, passes: 20 };
 
+  const told = { title: "", text: { steps: [], conclusion: "", excerpt: null }, dir: null };
+  const run = { command: like, rerun: { start: "npx kvtest run", like: "runs/a" } };
+  const findLine = (
+    name: string,
+    place: number,
+    measured: Baseline | null,
+    from: typeof run | { command: string } = run,
+  ) =>
+    createDefect({ name, ...told, count: 1, trials: 1, run: from, place, baseline: measured })
+      .command;
+
   expect([
-    formatDefectCommand(like, "hang", 0),
-    formatDefectCommand(like, "hang", 1),
-    formatDefectCommand("npx kvtest run --seed 1", "hang", 1),
-    addRerunTime(like, "hang", { ...baseline, confirmMs: 30_000 }),
-    addRerunTime(like, "hang", { ...baseline, confirmMs: 80_000 }),
-    addRerunTime(like, "hang", null),
-    addRerunTime(like, "lost-writes", null),
+    findLine("lost-writes", 0, null),
+    findLine("hang", 1, { ...baseline, confirmMs: 1 }),
+    findLine("hang", 1, null, { command: "npx kvtest run --seed 1" }),
+    findLine("hang", 0, { ...baseline, confirmMs: 30_000 }),
+    findLine("hang", 0, { ...baseline, confirmMs: 80_000 }),
+    findLine("hang", 0, null),
+    findLine("lost-writes", 0, null),
   ]).toEqual([
     like,
     `${like}/hang`,

@@ -1,8 +1,9 @@
 import { expect, test } from "vitest";
 import { findEdgeCase } from "../../checker/edge-cases.js";
 import { judgeHistory } from "../../checker/judge.js";
-import { explainFindings, formatLogLines } from "../../src/diagnosis/diagnosis-text.js";
+import { explainFindings } from "../../src/diagnosis/diagnosis-text.js";
 import { joinTitles } from "../../src/diagnosis/outline.js";
+import { formatLogLines } from "../../src/diagnosis/story-text.js";
 import { diagnose } from "../../src/diagnosis/violations.js";
 import type { ReportInput } from "../../src/report/report.js";
 import {

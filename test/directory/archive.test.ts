@@ -17,7 +17,7 @@ import { planReference } from "../config/plan-test.js";
 
 function header(): Omit<RunConfig, "id"> {
   return {
-    format: 2,
+    format: 3,
     version: "0",
     startedAt: "2026-01-02T03:04:05.678Z",
     command: "kvtest run",

@@ -4,6 +4,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { formatStory } from "../../src/diagnosis/story-text.js";
 import { listLogForms } from "../../src/directory/log-contrast.js";
 import { explainDefect, type JudgedCluster } from "../../src/record/stories.js";
 import { freshDir } from "../cli/kvtest.js";
@@ -21,7 +22,11 @@ function writeLogs(logs: Record<string, readonly string[]>): string {
   return dir;
 }
 
-const TEXT = { steps: ["1. No fault."], conclusion: [], hasExcerpt: false };
+const TEXT = {
+  steps: [{ number: 1, faults: "No fault.", texts: [] }],
+  conclusion: "",
+  excerpt: null,
+};
 
 /** A cluster with a defect of this signature, or a healthy one. */
 const toCluster = (logs: Record<string, readonly string[]>, signature?: string): JudgedCluster => ({
@@ -30,7 +35,7 @@ const toCluster = (logs: Record<string, readonly string[]>, signature?: string):
 });
 
 const listHints = (clusters: readonly JudgedCluster[]): readonly string[] =>
-  explainDefect("hang", clusters).story.slice(2, -1);
+  formatStory(explainDefect("hang", clusters).text).slice(2, -1);
 
 test("a line that differs only in its figures and its node is found, with its file and line", () => {
   const failed = [
@@ -77,7 +82,7 @@ test("a hint is a line that all clusters with the defect have, and no healthy on
 });
 
 test("a crash, whose story quotes its cause, gets no further lines", () => {
-  const text = { ...TEXT, hasExcerpt: true };
+  const text = { ...TEXT, excerpt: [] };
   const failures = [{ signature: "hang", title: "", text }];
 
   expect(listHints([{ dir: writeLogs({ n1: ["voted"] }), failures }, toCluster({})])).toEqual([]);

@@ -8,10 +8,11 @@ import {
   canConclude,
   concludeSearch,
   describeScope,
-  findUntestedPromise,
   type SearchScope,
 } from "../../src/gate/conclusion.js";
-import type { ClusterRecord, RunSummary, SearchRecord } from "../../src/record/records.js";
+import type { ClusterRecord, RunSummary } from "../../src/record/cluster.js";
+import type { SearchRecord } from "../../src/record/records.js";
+import { findUntestedPromise } from "../../src/search/shares.js";
 import { planReference } from "../config/plan-test.js";
 import { recordCluster, recordTrial } from "../search/search-records.js";
 
@@ -184,7 +185,10 @@ test("a pass says how many clusters failed to start, and why", () => {
 });
 
 test("a cluster that crashed at its start is the reason why the others are no pass", () => {
-  const crashed = recordCluster(1, "unknown", { because: "n2 crashed", isSuspect: true });
+  const crashed = recordCluster(1, "unknown", {
+    because: "n2 crashed",
+    end: { kind: "suspect", sign: "crash", cause: "unclear" },
+  });
 
   expect(conclude([crashed, ...PASSED])).toMatchObject({
     status: "unknown",

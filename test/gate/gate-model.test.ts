@@ -5,19 +5,18 @@
 
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { judgeSearch, listLacks, type SearchShare } from "../../src/search/evidence.js";
-import { chooseJob, isNeeded, TRIAL_MIN_MS } from "../../src/search/next-job.js";
+import type { RunSummary } from "../../src/record/cluster.js";
 import {
-  type JobLabel,
   joinSearches,
   keepSettled,
   listClusterRecords,
-  type RunSummary,
   type SearchRecord,
-  type TrialRecord,
 } from "../../src/record/records.js";
-import { rounds } from "../support/rounds.js";
+import { isNeeded, type JobLabel, type TrialRecord } from "../../src/record/trial.js";
+import { judgeSearch, listLacks, type SearchShare } from "../../src/search/evidence.js";
+import { chooseJob, TRIAL_MIN_MS } from "../../src/search/next-job.js";
 import { recordCluster } from "../search/search-records.js";
+import { rounds } from "../support/rounds.js";
 
 interface ModelShare extends SearchShare {
   readonly trialMs: number;
@@ -114,17 +113,17 @@ function simulate({ shares, places, forMs }: Pool) {
     const earlier = records.filter(
       (one): one is TrialRecord => "share" in one && one.share === name,
     );
-    const tries = earlier.filter(({ isAimed }) => isAimed).length;
-    const count = Number(job.isAimed ? tries >= misses : isReachedByChance);
+    const tries = earlier.filter(({ purpose }) => purpose === "situation").length;
+    const count = Number(job.purpose === "situation" ? tries >= misses : isReachedByChance);
     const tookMs = nowMs - cluster.beganMs;
     records.push({
       ...job,
       kind: "trial",
       cluster: number,
       tookMs,
-      isWhole: tookMs === trialMs,
+      end: tookMs === trialMs ? "whole" : "cut",
       effects: isEffective ? effects : [],
-      aim: job.isAimed || job.mayCount ? { name: "it happened", count, obstacle: null } : undefined,
+      aim: hasAim(job) ? { name: "it happened", count, obstacle: null } : undefined,
     });
 
     const isHarmed = harm !== "none" && (harm !== "undecided once" || earlier.length === 0);
@@ -139,12 +138,16 @@ function simulate({ shares, places, forMs }: Pool) {
     records.push({
       kind: "cluster",
       cluster: number,
+      end: { kind: "judged" },
       status,
       because: name,
       neighbours: places - 1,
     });
   }
 }
+
+const hasAim = ({ purpose }: JobLabel): boolean =>
+  purpose === "situation" || purpose === "candidate";
 
 /** The model of the verdict, straight from its definition. */
 function judgeSlowly(shares: readonly ModelShare[], records: readonly SearchRecord[]) {
@@ -214,7 +217,7 @@ test("after the time only what a pass lacks begins, and after a violation a pass
 
       const earlier = begun.slice(0, i).filter(({ share }) => share === job.share);
       if (job.afterViolation && isNeeded(job)) {
-        expect(earlier.filter(({ isAimed, mayCount }) => isAimed || mayCount)).toEqual([]);
+        expect(earlier.filter(hasAim)).toEqual([]);
       }
       expect(earlier.some(({ number }) => number === job.number)).toBe(job.isRepeated === true);
     }
@@ -306,7 +309,14 @@ test("parts are judged as one search, but no part makes up for a cluster without
 });
 
 const SHARES = [{ name: "usual", subject: "a", share: 1, effects: [] }];
-const NO_START = { kind: "cluster", cluster: 0, status: "unknown", because: "no start" } as const;
+const MISTAKE = { kind: "not-started", cause: "definition" } as const;
+const NO_START = {
+  kind: "cluster",
+  cluster: 0,
+  end: { kind: "not-started", cause: "unclear" },
+  status: "unknown",
+  because: "no start",
+} as const;
 const TRIAL = {
   kind: "trial",
   cluster: 1,
@@ -314,17 +324,17 @@ const TRIAL = {
   number: 0,
   tookMs: 1,
   effects: [],
-  isWhole: true,
+  end: "whole",
 } as const;
 
 test.each<[string, readonly SearchRecord[], number]>([
   ["alone", [{ ...NO_START, neighbours: 0 }], 0],
   ["beside one other", [{ ...NO_START, neighbours: 1 }], 1],
   ["beside eight others", [{ ...NO_START, neighbours: 8 }], 4],
-  ["with a wrong definition", [{ ...NO_START, neighbours: 8, isMistake: true }], 0],
+  ["with a wrong definition", [{ ...NO_START, neighbours: 8, end: MISTAKE }], 0],
   [
     "with a definition that works elsewhere",
-    [{ ...NO_START, neighbours: 8, isMistake: true }, TRIAL],
+    [{ ...NO_START, neighbours: 8, end: MISTAKE }, TRIAL],
     4,
   ],
 ])("after a cluster has failed to start %s, fewer run at once", (_, records, room) => {
@@ -332,33 +342,37 @@ test.each<[string, readonly SearchRecord[], number]>([
   const first = [0, 1, 2, 3, 4, 5].find((others) => chooseJob({ ...state, others }) === null);
 
   expect(first).toBe(room);
-  expect(judgeSearch(SHARES, records)).toMatchObject({ status: "unknown", deciding: [NO_START] });
+  expect(judgeSearch(SHARES, records)).toMatchObject({
+    status: "unknown",
+    deciding: [{ because: NO_START.because }],
+  });
 });
 
 test("the trials of a cluster that has no verdict of its own are no evidence", () => {
   const valid = {
     kind: "cluster",
     cluster: 2,
+    end: { kind: "judged" },
     status: "valid",
     because: "",
     neighbours: 0,
   } as const;
-  const aimed = { ...TRIAL, isAimed: true };
+  const aimed = { ...TRIAL, purpose: "situation" } as const;
 
   expect(judgeSearch(SHARES, [aimed, valid]).status).toBe("unknown");
   expect(judgeSearch(SHARES, [aimed, { ...valid, cluster: 1 }]).status).toBe("valid");
 });
 
 test.each<[string, Partial<TrialRecord>, number | undefined, string]>([
-  ["a drawn walk that has reached the situation", { mayCount: true }, 1, "valid"],
-  ["one that the time has cut short after it", { mayCount: true, isWhole: false }, 1, "valid"],
-  ["one that has missed it", { mayCount: true }, 0, "unknown"],
+  ["a drawn walk that has reached the situation", { purpose: "candidate" }, 1, "valid"],
+  ["one that the time has cut short after it", { purpose: "candidate", end: "cut" }, 1, "valid"],
+  ["one that has missed it", { purpose: "candidate" }, 0, "unknown"],
   ["one that was not checked for it", {}, undefined, "unknown"],
-  ["a whole one of a share without a situation", { mayCount: true }, undefined, "valid"],
-  ["a part of such a one", { mayCount: true, isWhole: false }, undefined, "unknown"],
+  ["a whole one of a share without a situation", { purpose: "candidate" }, undefined, "valid"],
+  ["a part of such a one", { purpose: "candidate", end: "cut" }, undefined, "unknown"],
   [
     "a part of a needed walk, such as one takeover",
-    { isAimed: true, isWhole: false },
+    { purpose: "situation", end: "cut" },
     1,
     "unknown",
   ],
@@ -374,12 +388,13 @@ test("a situation that the database has prevented is listed as not tested", () =
   const valid = {
     kind: "cluster",
     cluster: 1,
+    end: { kind: "judged" },
     status: "valid",
     because: "",
     neighbours: 0,
   } as const;
 
-  expect(judgeSearch(SHARES, [{ ...TRIAL, isAimed: true, aim }, valid])).toMatchObject({
+  expect(judgeSearch(SHARES, [{ ...TRIAL, purpose: "situation", aim }, valid])).toMatchObject({
     status: "valid",
     untested: [{ why: "no write succeeded" }],
   });
@@ -398,10 +413,24 @@ function runCampaign(count: number, endings: readonly Ending[]) {
   for (let cluster = 0, job; (job = chooseJob({ ...state, records })); cluster++) {
     const ending = endings[cluster] ?? "valid";
     const status = ending === "valid" || ending === "invalid" ? ending : "unknown";
-    const trial = { ...TRIAL, ...job, cluster, isWhole: ending !== "stalled" };
+    const trial = {
+      ...TRIAL,
+      ...job,
+      cluster,
+      end: ending === "stalled" ? "cut" : "whole",
+    } as const;
     const hasStarted = ending !== "no start";
-    const summary = hasStarted ? ({ hasStalled: ending === "stalled" } as RunSummary) : undefined;
-    const ended = { ...NO_START, cluster, status, neighbours: 1, whole: job, summary } as const;
+    const summary = hasStarted ? ({ hasRecovered: ending !== "stalled" } as RunSummary) : undefined;
+    const end = hasStarted ? ({ kind: "judged" } as const) : NO_START.end;
+    const ended = {
+      ...NO_START,
+      end,
+      cluster,
+      status,
+      neighbours: 1,
+      whole: job,
+      summary,
+    } as const;
     const own = [...(hasStarted ? [trial, trial] : []), ...(ending === "killed" ? [] : [ended])];
     records = keepSettled([...records, ...own]);
   }
@@ -430,7 +459,7 @@ test("a campaign runs each drawn test once whatever it finds, and a stall or a f
         (one) => one.status === wanted && (number ?? one.whole!.number) === one.whole!.number,
       );
     const isDoubted = clusters.some(
-      ({ summary, whole }) => summary?.hasStalled !== false && !has("valid", whole!.number),
+      ({ summary, whole }) => summary?.hasRecovered !== true && !has("valid", whole!.number),
     );
     const passed = has("valid") && !isDoubted ? "valid" : "unknown";
     expect(status).toBe(has("invalid") ? "invalid" : passed);

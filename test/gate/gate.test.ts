@@ -4,6 +4,7 @@ import { readdirSync, readFileSync, realpathSync, writeFileSync } from "node:fs"
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { loadSuite } from "../../src/config/suite.js";
+import { isReadBack } from "../../src/core/trial.js";
 import type { SearchRecord } from "../../src/record/records.js";
 import { kvtestHere } from "../cli/kvtest.js";
 import { project } from "../cli/suite-project.js";
@@ -31,7 +32,7 @@ longTest("a correct store passes, with a record of a whole trial of each mix", a
   );
 
   expect(exitCode, output).toBe(0);
-  expect(trials.filter(({ isWhole }) => isWhole).map(({ share }) => share)).toEqual(
+  expect(trials.filter(({ end }) => isReadBack(end)).map(({ share }) => share)).toEqual(
     expect.arrayContaining(["takeovers", "quick", "usual", "busy", "bulk", "long"]),
   );
 });

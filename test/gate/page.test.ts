@@ -5,7 +5,7 @@ import type { Outline } from "../../src/diagnosis/outline.js";
 import { type FinishedSuite, writeSuitePage } from "../../src/gate/page.js";
 import { listLanes } from "../../src/gate/search-picture.js";
 import { type Attempt, describeFailure, type TestResult } from "../../src/gate/test-result.js";
-import type { RunSummary } from "../../src/record/records.js";
+import type { RunSummary } from "../../src/record/cluster.js";
 import { freshDir } from "../cli/kvtest.js";
 import { recordCluster, recordTrial } from "../search/search-records.js";
 
@@ -106,7 +106,15 @@ function describeResult(name: string, ...changes: readonly Partial<Attempt>[]): 
 const readText = (page: string): string =>
   page.slice(page.indexOf("<main")).replaceAll(/(<[^>]+>|\s)+/g, " ");
 
-const SCOPE = { shares: [], untested: [] };
+const LOCK = {
+  name: "lock: busy",
+  mix: "busy",
+  workload: "lock",
+  subject: "1",
+  share: 1,
+  effects: [],
+};
+const SCOPE = { shares: [LOCK], untested: [] };
 const RECORDS = [
   recordTrial(1, { share: "lock: busy", tookMs: 2000, endedMs: 5000 }),
   recordTrial(0, { share: "quick", tookMs: 3000, endedMs: 4000 }),
@@ -117,7 +125,7 @@ const RECORDS = [
 ];
 
 test("each cluster with a verdict has a lane, in which its trials are at their times", () => {
-  expect(listLanes([{ part: 2, records: RECORDS }])).toMatchObject([
+  expect(listLanes([{ part: 2, scope: SCOPE, records: RECORDS }])).toMatchObject([
     {
       name: "2.1",
       fromMs: 0,
@@ -167,6 +175,8 @@ test("each defect has its story and its line, and each failed cluster links to i
     count: 1,
     trials: 9,
     story: [`the story of ${name}`],
+    text: { steps: [], conclusion: `the story of ${name}`, excerpt: null },
+    rerun: null,
     dir: null,
     command: `the line of ${name}`,
     baseline: null,

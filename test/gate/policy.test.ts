@@ -1,17 +1,21 @@
 /** Which test and which trial the jobs of a gate get, and when its clusters are stopped. */
 
 import { expect, test } from "vitest";
-import {
-  createGatePolicy,
-  createJob,
-  describeProgress,
-  type GatePlan,
-} from "../../src/gate/policy.js";
-import { joinShares } from "../../src/search/shares.js";
+import { createGatePolicy, describeProgress, type GatePlan } from "../../src/gate/policy.js";
+import type { RunSummary } from "../../src/record/cluster.js";
+import type { SearchRecord } from "../../src/record/records.js";
+import type { JobLabel } from "../../src/record/trial.js";
+import { judgeSearch } from "../../src/search/evidence.js";
 import type { SearchState } from "../../src/search/policy.js";
-import type { JobLabel, RunSummary, SearchRecord } from "../../src/record/records.js";
+import { createJob } from "../../src/search/share-jobs.js";
+import { joinShares } from "../../src/search/shares.js";
 import { planReference } from "../config/plan-test.js";
-import { describeCluster, describeSearch, recordCluster, recordTrial } from "../search/search-records.js";
+import {
+  describeCluster,
+  describeSearch,
+  recordCluster,
+  recordTrial,
+} from "../search/search-records.js";
 
 const FOR_MS = 60_000;
 const SEED = 100;
@@ -34,17 +38,22 @@ const pick = (label: JobLabel, state: Partial<SearchState>, plan = GATE) =>
 
 test("a job gets a trial of its own share, which is checked for its situation if it can count for a pass", () => {
   expect(pick(WALK, {}).trial.aims).toBeUndefined();
-  expect(pick({ ...WALK, isAimed: true }, {}).trial.aims).toEqual(["all-down"]);
-  expect(pick({ ...WALK, mayCount: true }, {}).trial.aims).toEqual(["all-down"]);
+  expect(pick({ ...WALK, purpose: "situation" }, {}).trial.aims).toEqual(["all-down"]);
+  expect(pick({ ...WALK, purpose: "candidate" }, {}).trial.aims).toEqual(["all-down"]);
 });
 
 test.each<[string, Partial<JobLabel>, number, number | undefined]>([
   ["ends with the search", {}, 20_000, 40_000],
   ["gets at least a second", {}, FOR_MS + 5000, 1000],
-  ["has no limit if it aims at a situation", { isAimed: true }, FOR_MS, undefined],
-  ["has no limit if it must show the effect of a fault", { effect: "kill" }, FOR_MS, undefined],
+  ["has no limit if it aims at a situation", { purpose: "situation" }, FOR_MS, undefined],
+  [
+    "has no limit if it must show the effect of a fault",
+    { purpose: "effect", effect: "kill" },
+    FOR_MS,
+    undefined,
+  ],
   ["has no limit if it is repeated", { isRepeated: true }, FOR_MS, undefined],
-  ["has a limit if no pass can follow", { isAimed: true, endsInTime: true }, 20_000, 40_000],
+  ["has a limit if no pass can follow", { purpose: "situation", endsInTime: true }, 20_000, 40_000],
 ])("a trial %s", (_, label, elapsedMs, limitMs) => {
   expect(pick({ ...WALK, ...label }, { elapsedMs }).trial.limitMs).toBe(limitMs);
 });
@@ -128,8 +137,8 @@ test("two clusters do not aim at the same situation, and one that ends aims at n
   const others = [describeCluster(first), describeCluster(null)];
 
   expect([first, policy.next(describeSearch({ others }))!.label]).toMatchObject([
-    { share: "usual", mayCount: true },
-    { share: "busy", isAimed: true, isShort: true },
+    { share: "usual", purpose: "candidate" },
+    { share: "busy", purpose: "situation", isShort: true },
   ]);
 });
 
@@ -182,7 +191,7 @@ test.each<[string, string | undefined, number, boolean]>([
 test("a gate passes only with a trial of each share", () => {
   const trials = GATE.shares.map(({ name, effects }) => recordTrial(0, { share: name, effects }));
   const judge = (count: number) =>
-    createGatePolicy(GATE).judge([...trials.slice(0, count), recordCluster(0, "valid")]).status;
+    judgeSearch(GATE.shares, [...trials.slice(0, count), recordCluster(0, "valid")]).status;
 
   expect([judge(1), judge(2)]).toEqual(["unknown", "valid"]);
 });
@@ -196,7 +205,7 @@ test("the progress names what a pass lacks, and what it could do without only wh
     return describeProgress(plan, describeSearch({ records, others, elapsedMs: 20_000 }));
   };
 
-  expect(describe({ ...WALK, isAimed: true }).missing).toEqual(["usual", "busy"]);
+  expect(describe({ ...WALK, purpose: "situation" }).missing).toEqual(["usual", "busy"]);
   expect(describe(WALK)).toEqual({
     trials: 1,
     clusters: 2,
@@ -221,7 +230,7 @@ test("a gate that will outlast its time says so from the moment at which it know
 
 test("the time that a gate announces follows the pace of the trials that have ended", () => {
   const findOvertimeMs = (tookMs: number) => {
-    const records = [recordTrial(0, { share: "usual", isAimed: true, tookMs })];
+    const records = [recordTrial(0, { share: "usual", purpose: "situation", tookMs })];
     const state = describeSearch({ records, others: [describeCluster(null)], elapsedMs: FOR_MS });
     return describeProgress(GATE, state).overtime!.ms;
   };

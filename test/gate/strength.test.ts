@@ -31,9 +31,9 @@ test("a pass says what its walks could have missed, and what five times as many 
 });
 
 test("walks count only if they ran to their end on a cluster that passed", () => {
-  const whole = { share: "load", number: 0, isAimed: false };
+  const whole = { share: "load", number: 0, purpose: "search" } as const;
   const others = [
-    recordTrial(0, { isWhole: false }),
+    recordTrial(0, { end: "cut" }),
     recordCluster(0, "valid", { endedMs: 60_000 }),
     ...recordWalks(1, 5),
     recordCluster(1, "unknown"),

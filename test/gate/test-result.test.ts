@@ -2,13 +2,13 @@ import { describe, expect, test } from "vitest";
 import type { SuiteTest } from "../../src/config/suite.js";
 import { formatAnnotations, formatSummary } from "../../src/gate/github.js";
 import { formatJunit } from "../../src/gate/junit.js";
-import type { TestResult } from "../../src/gate/test-result.js";
 import {
   type Attempt,
   countsIfInterrupted,
   decideOutcome,
   judgeSuite,
   shouldRetry,
+  type TestResult,
 } from "../../src/gate/test-result.js";
 import { matchers } from "../../src/library/matchers.js";
 
@@ -185,6 +185,8 @@ describe("a test with two defects", () => {
     count: 2,
     trials: 9,
     story: ["1. No fault.", `2. The step of ${name}.`, ""],
+    text: { steps: [], conclusion: "", excerpt: null },
+    rerun: { start: "npx kvtest run", like: `runs/${name}` },
     dir: `runs/${name}`,
     command: `npx kvtest run --like runs/${name}`,
     baseline: null,

@@ -4,10 +4,11 @@ import { countBy } from "es-toolkit";
 import { expect, test } from "vitest";
 import type { ResolvedTest } from "../../src/core/resolved-test.js";
 import { addReruns, leaveOutReruns } from "../../src/gate/with-reruns.js";
+import type { SearchRecord } from "../../src/record/records.js";
+import type { JobLabel } from "../../src/record/trial.js";
 import type { RerunPlan } from "../../src/rerun/policy.js";
 import type { RerunTarget } from "../../src/rerun/target.js";
-import type { ClusterState, Job, Scheduler, SearchState } from "../../src/search/policy.js";
-import type { JobLabel, SearchRecord } from "../../src/record/records.js";
+import type { ClusterState, Job, Policy, SearchState } from "../../src/search/policy.js";
 import { shapeWalk } from "../rerun/play-reruns.js";
 import { describeCluster, recordCluster, recordTrial } from "../search/search-records.js";
 
@@ -28,10 +29,10 @@ function planReruns(signature: string): RerunPlan {
 }
 
 const WALK = { share: "usual", number: 0 };
-const FIRST_TRIAL = { ...WALK, isAimed: true };
+const FIRST_TRIAL = { ...WALK, purpose: "situation" } as const;
 
 /** A search that has this job, as long as it sees no record and no job of a rerun. */
-const offer = (label: JobLabel | null): Scheduler => ({
+const offer = (label: JobLabel | null): Policy => ({
   next({ records, others }) {
     const labels = [
       ...records.filter((one) => one.kind === "trial"),
@@ -53,12 +54,13 @@ const toCluster = (
   tookMs: 0,
   isStarting: false,
   isParked: false,
-  hasNoPlace: false,
+  place: "held",
 });
 
 const FAILED = {
   kind: "cluster",
   cluster: 0,
+  end: { kind: "judged" },
   status: "invalid",
   because: "",
   neighbours: 0,
@@ -72,7 +74,7 @@ const STATE: SearchState = {
   hasViolation: true,
 };
 
-const createGate = (label: JobLabel | null, signatures = ["hang"]): Scheduler =>
+const createGate = (label: JobLabel | null, signatures = ["hang"]): Policy =>
   addReruns(offer(label), () => signatures.map(planReruns));
 
 test("the search and each defect get the same number of clusters", () => {
@@ -93,7 +95,7 @@ test("the time before the first failure does not count, and what the search does
     cluster: 1,
     ...WALK,
     effects: [],
-    isWhole: true,
+    end: "whole",
     tookMs: 50_000,
   } as const;
   const choose = (label: JobLabel | null, records: readonly SearchRecord[]) =>
@@ -111,7 +113,7 @@ test("a cluster stays with its subject unless another is far behind, and a new o
       cluster: 1,
       ...WALK,
       effects: [],
-      isWhole: true,
+      end: "whole",
       tookMs,
     } as const;
     const asking = { ...toCluster({ label: WALK, subject: "search" }, 1), isStarting };

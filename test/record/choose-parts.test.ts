@@ -15,6 +15,8 @@ const toCandidate = ({ index, option, isOld }: Started, position: number): Candi
   dir: String(position),
   header: {
     kind: "header",
+    format: 3,
+    writer: "suite",
     version: "1",
     startedAt: new Date(1000 * position).toISOString(),
     dir: "",

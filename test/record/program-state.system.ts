@@ -1,10 +1,11 @@
 import { execFileSync } from "node:child_process";
-import { appendFileSync, mkdirSync, rmSync, writeFileSync } from "node:fs";
+import { appendFileSync, closeSync, mkdirSync, openSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, describe, expect, test } from "vitest";
 import { listProgramFiles } from "../../src/database/choose-programs.js";
 import {
-  compareProgramStates,
+  compareParts,
+  findChangeBeforeGoingOn,
   findChangeSince,
   readProgramState,
 } from "../../src/record/program-state.js";
@@ -23,7 +24,7 @@ describe.each(["a repository", "a plain directory"])("in %s", (where) => {
     mkdirSync("lib");
     for (const file of ["server", "lib/tracked.py", "lib/new.py"]) writeFileSync(file, "1");
     if (where !== "a repository") return;
-    writeFileSync(".gitignore", "server");
+    writeFileSync(".gitignore", "server\n.env");
     git("init", "-q");
     git("add", "lib/tracked.py");
     git("commit", "-qm", "first");
@@ -40,7 +41,7 @@ describe.each(["a repository", "a plain directory"])("in %s", (where) => {
       for (let edit = 0; edit < 2; edit++) {
         const before = read();
         appendFileSync(file, "2");
-        expect(compareProgramStates(before, read())).toContain(`${file} has changed`);
+        expect(compareParts(before, read())).toContain(`${file} has changed`);
         expect(findChangeSince(before)).toContain(`${file} has changed`);
       }
     },
@@ -60,6 +61,50 @@ describe.each(["a repository", "a plain directory"])("in %s", (where) => {
     },
   );
 
+  test.each([".env", "options.json", "tuning"])(
+    "an edit of the untracked file %s ends the old results",
+    (file) => {
+      writeFileSync(file, "1");
+      const before = read();
+      const unchanged = findChangeBeforeGoingOn(before, read());
+      appendFileSync(file, "2");
+
+      expect([
+        unchanged,
+        findChangeBeforeGoingOn(before, read()),
+        compareParts(before, read()),
+      ]).toEqual([null, `${file} has changed`, `${file} has changed`]);
+    },
+  );
+
+  test("a new file of options is a change, and new notes are not", () => {
+    const before = read();
+    writeFileSync("notes.txt", "1");
+    const withNotes = findChangeBeforeGoingOn(before, read());
+    writeFileSync(".env", "A=1");
+
+    expect([withNotes, findChangeBeforeGoingOn(before, read())]).toEqual([
+      null,
+      ".env has changed",
+    ]);
+  });
+
+  test("a file that was getting the output of a command is no part of the store", () => {
+    const output = openSync("result.json", "w");
+    const before = read();
+    closeSync(output);
+    writeFileSync("result.json", "{}");
+
+    expect(findChangeBeforeGoingOn(before, read())).toBeNull();
+  });
+
+  test("two runners with one host name may each build their own program", () => {
+    const before = { ...read(), checkout: "another runner" };
+    appendFileSync("server", "2");
+
+    expect([compareParts(before, read()), findChangeSince(before)]).toEqual([null, null]);
+  });
+
   test("a repository is compared only from within", () => {
     const before = read();
     process.chdir(home);
@@ -74,12 +119,9 @@ describe.each(["a repository", "a plain directory"])("in %s", (where) => {
     for (const file of ["campaign.log", "campaign.html", "results.jsonl"]) {
       writeFileSync(file, "1");
     }
-    expect([compareProgramStates(before, read()), findChangeSince(before)]).toEqual([null, null]);
+    expect([compareParts(before, read()), findChangeSince(before)]).toEqual([null, null]);
     appendFileSync("server", "2");
     const elsewhere = { ...before, host: `not ${before.host}` };
-    expect([compareProgramStates(elsewhere, read()), findChangeSince(elsewhere)]).toEqual([
-      null,
-      null,
-    ]);
+    expect([compareParts(elsewhere, read()), findChangeSince(elsewhere)]).toEqual([null, null]);
   });
 });

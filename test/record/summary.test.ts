@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { formatTestResult } from "../../src/cli/ci-text.js";
 import { diagnose } from "../../src/diagnosis/violations.js";
 import { describeFailure } from "../../src/gate/test-result.js";
-import type { RunSummary } from "../../src/record/records.js";
+import type { RunSummary } from "../../src/record/cluster.js";
 import { joinClusters, summarizeRun } from "../../src/record/summary.js";
 import { freshDir } from "../cli/kvtest.js";
 import { failedWalk } from "../report/failed-walk.js";
@@ -20,7 +20,7 @@ const wrong = { ...summarize(failedWalk()), workload: "unique-register" };
 const [finding] = wrong.findings;
 
 /** A run whose answers were all right, with a failure of another signature. */
-const failOtherwise = (signature: string, title: string, steps = ["1. n1 exits."]): RunSummary => ({
+const failOtherwise = (signature: string, title: string, steps = ["n1 exits."]): RunSummary => ({
   ...summarize(validRun()),
   command: `npx kvtest run --like ${signature}-${steps.length}`,
   workload: "register",
@@ -31,7 +31,11 @@ const failOtherwise = (signature: string, title: string, steps = ["1. n1 exits."
     {
       ...finding!,
       violation: { ...finding!.violation, checker: "survived", signature, title },
-      text: { steps, conclusion: [], hasExcerpt: true },
+      text: {
+        steps: steps.map((faults, i) => ({ number: i + 1, faults, texts: [] })),
+        conclusion: "",
+        excerpt: [],
+      },
     },
   ],
 });
@@ -61,7 +65,7 @@ test("each defect has its story and its line, the most harmful first", () => {
 });
 
 test("failures with one signature are one defect, with the shortest story and the line of the first", () => {
-  const long = failOtherwise("crash-01", "a node crashed", ["1. n2 killed.", "2. n1 exits."]);
+  const long = failOtherwise("crash-01", "a node crashed", ["n2 killed.", "n1 exits."]);
   const all = [long, crashed, wrong].map(toCluster);
 
   expect(joinClusters(all, all).defects[0]).toEqual({
@@ -70,8 +74,10 @@ test("failures with one signature are one defect, with the shortest story and th
     count: 2,
     trials: 10 + wrong.trials,
     story: ["1. n1 exits.", ""],
+    text: crashed.findings[0]!.text,
     dir: crashed.dir,
     command: long.command,
+    rerun: null,
     baseline: null,
   });
 });

@@ -192,7 +192,7 @@ const describeStore = (settings: { readonly [name: string]: unknown }) =>
 const { options = {}, description = [] } = workloads.register();
 
 export const CONFIG: RunConfig = {
-  format: 2,
+  format: 3,
   id: "20261121T091405-register-quorum-7",
   version: "0.1.0",
   startedAt: "2026-11-21T09:14:05.120Z",

@@ -49,7 +49,7 @@ test("a fix is confirmed by its last pass, and not by the one before", () => {
   });
 });
 
-const CUT = { result: "failed", isWhole: false } as const;
+const CUT = { result: "failed", end: "cut" } as const;
 
 test.each<[string, Partial<Rerun>, number]>([
   ["is a pass before the final check of its cluster", { isChecked: false }, NEEDED - 1],
@@ -59,7 +59,7 @@ test.each<[string, Partial<Rerun>, number]>([
   ["is nothing if a known crash ends it", { ...CUT, signatures: ["crash-01"] }, NEEDED],
   ["is a doubt if a new crash ends it", { ...CUT, signatures: ["crash-02"] }, AFTER_DOUBT],
   ["is a doubt if both end it", { ...CUT, signatures: ["crash-01", "crash-02"] }, AFTER_DOUBT],
-  ["is a doubt if it ends early without a violation", { isWhole: false }, AFTER_DOUBT],
+  ["is a doubt if it ends early without a violation", { end: "cut" }, AFTER_DOUBT],
   ["is a doubt if it has no verdict", { result: "unknown" }, AFTER_DOUBT],
 ])("a rerun %s", (_, rerun, missing) => {
   const shape = shapeWalk(1, { foundWith: [LOST, "crash-01"] });
@@ -131,8 +131,8 @@ test("a baseline counts as reached its hits, and the passes that went through wh
 });
 
 test.each<[string, Partial<Rerun>, number, number]>([
-  ["a hit that ends early", { ...HIT, isWhole: false }, 6, 6],
-  ["a rerun that is stopped", { result: "stopped", isWhole: false }, 5, 6],
+  ["a hit that ends early", { ...HIT, end: "cut" }, 6, 6],
+  ["a rerun that is stopped", { result: "stopped", end: "cut" }, 5, 6],
   ["a whole rerun with another defect", { result: "failed", signatures: ["hang"] }, 5, 6],
   ["a rerun that another defect cuts short", { ...CUT, signatures: ["hang"] }, 5, 5],
   ["a hit of another walk", { ...HIT, parts: [1] }, 5, 5],
@@ -181,12 +181,12 @@ test.each<[string, Version, Partial<Rerun>, string]>([
   expect(judge(repeat(NEEDED, NEW), { earlier, versions: [OLD, tried, NEW] }).status).toBe(status);
 });
 
-test("a fix that kvtest cannot see is confirmed, although the same code has failed again before", () => {
+test("passes confirm nothing if kvtest sees no change since the baseline", () => {
   const [tried, fixed] = [createVersion("tried", "old"), createVersion("fixed", "old")];
   const earlier = [...MEASURED, ...repeat(1, tried, HIT)];
 
   expect(judge(repeat(NEEDED, fixed), { earlier, versions: [OLD, tried, fixed] }).status).toBe(
-    "valid",
+    "unknown",
   );
 });
 
@@ -245,9 +245,9 @@ test("a proposal is not blamed for what only the final check of an older cluster
 test("a confirmation is expected to take as long as the whole reruns of each variant did", () => {
   const shape = shapeWalk(2, { hasPowerWalk: true });
   const reruns = [
-    ...repeat(6, OLD, { ...HIT, isWhole: false, tookMs: 3000 }),
+    ...repeat(6, OLD, { ...HIT, end: "cut", tookMs: 3000 }),
     ...repeat(6, OLD, { tookMs: 1000 }),
-    ...repeat(1, OLD, { kind: "found", parts: [0, 1], isWhole: false, tookMs: 7000, clusters: 9 }),
+    ...repeat(1, OLD, { kind: "found", parts: [0, 1], end: "cut", tookMs: 7000, clusters: 9 }),
     ...repeat(1, OLD, { kind: "power", parts: [], result: "stopped", tookMs: 50_000 }),
   ];
   const log = { versions: [OLD], reruns };

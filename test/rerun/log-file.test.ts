@@ -3,10 +3,10 @@
 import { appendFileSync, mkdirSync, readdirSync, readFileSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test, vi } from "vitest";
+import type { SearchRecord } from "../../src/record/records.js";
 import { openRerunFile, type RerunFile } from "../../src/rerun/log-file.js";
 import { createRerunPolicy } from "../../src/rerun/policy.js";
 import type { RerunTarget } from "../../src/rerun/target.js";
-import type { SearchRecord } from "../../src/record/records.js";
 import { freshDir } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
 import { LOST, shapeWalk } from "./play-reruns.js";
@@ -28,7 +28,7 @@ function pass({ plan }: RerunFile): SearchRecord {
     hasViolation: false,
   };
   const { label } = createRerunPolicy(plan).next(state)!;
-  return { kind: "trial", cluster: 0, ...label, effects: [], isWhole: true, tookMs: 5 };
+  return { kind: "trial", cluster: 0, ...label, effects: [], end: "whole", tookMs: 5 };
 }
 
 afterEach(() => vi.unstubAllEnvs());
@@ -43,6 +43,7 @@ test("a rerun is saved when it ends, and again if its cluster then fails its fin
   const cluster = {
     kind: "cluster",
     cluster: 0,
+    end: { kind: "judged" },
     status: "unknown",
     because: "why",
     neighbours: 0,

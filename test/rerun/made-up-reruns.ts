@@ -25,7 +25,7 @@ export const repeat = (count: number, { id }: Version, more: Partial<Rerun> = {}
     turn: 0,
     result: "passed",
     signatures: [],
-    isWhole: true,
+    end: "whole",
     seen: ["failover"],
     age: 0,
     isChecked: true,

@@ -6,12 +6,15 @@
 import { range } from "es-toolkit";
 import { draw } from "../../checker/base/random.js";
 import type { ResolvedTest } from "../../src/core/resolved-test.js";
-import { findOpenVersion, type RerunVerdict } from "../../src/rerun/next-rerun.js";
+import type { TrialEnd } from "../../src/core/trial.js";
+import type { RunSummary } from "../../src/record/cluster.js";
+import type { SearchRecord } from "../../src/record/records.js";
+import type { JobLabel } from "../../src/record/trial.js";
+import { findOpenVersion, judgeReruns, type RerunVerdict } from "../../src/rerun/next-rerun.js";
 import { createRerunPolicy, describeDefect, isRerun } from "../../src/rerun/policy.js";
 import type { DefectShape, Rerun, RerunLog, Variant, Version } from "../../src/rerun/reruns.js";
 import { listNeeds, type RerunTarget } from "../../src/rerun/target.js";
 import type { ClusterState } from "../../src/search/policy.js";
-import type { JobLabel, RunSummary, SearchRecord } from "../../src/record/records.js";
 
 /** What a rerun does. Default: it passes, and goes through a failover. */
 export interface Ending {
@@ -121,7 +124,7 @@ export class DefectFolder {
 
     const before = this.log.reruns.length;
     this.log = describeDefect(plan, records, []).log;
-    const verdict = policy.judge(records);
+    const verdict = judgeReruns(describeDefect(plan, records, []));
     const isConfirmed = verdict.confirmation?.isConfirmed === true;
     return { ...verdict, isConfirmed, reruns: this.log.reruns.slice(before) };
   }
@@ -163,7 +166,7 @@ export class DefectFolder {
       };
     };
     const stop = (cluster: Cluster): void => {
-      const cut = { isWhole: false, isLast: true, wasParked: cluster.ending.isParked };
+      const cut = { end: cluster.ending.isParked ? "waiting" : "cut", isLast: true } as const;
       records.push({ ...toTrial(cluster), ...cut });
       clusters.delete(cluster);
     };
@@ -208,11 +211,11 @@ const toState = ({ number, job, isWaiting }: Cluster): ClusterState => ({
   isStarting: false,
   isParked: isWaiting,
   suspected: isWaiting ? "hang" : undefined,
-  hasNoPlace: isWaiting,
+  place: isWaiting ? "given up" : "held",
 });
 
 function toTrial({ number, job, ending }: Cluster): SearchRecord & { readonly kind: "trial" } {
-  const { signatures = [], isEarly = false, isLate, isUnknown = false, hasStalled } = ending;
+  const { signatures = [], isEarly = false, isLate, isUnknown = false } = ending;
   return {
     kind: "trial",
     cluster: number,
@@ -220,11 +223,15 @@ function toTrial({ number, job, ending }: Cluster): SearchRecord & { readonly ki
     tookMs: 1000,
     effects: ["partition"],
     situations: ending.hasNoFailover ? [] : ["failover"],
-    hasStalled,
-    wasParked: ending.parkedMs !== undefined,
-    isWhole: !isEarly,
+    end: nameEnd(ending),
     isLast: isEarly || isUnknown || (signatures.length > 0 && !isLate),
   };
+}
+
+function nameEnd({ isEarly, hasStalled, parkedMs }: Ending): TrialEnd {
+  if (isEarly) return parkedMs === undefined ? "cut" : "waiting";
+  if (hasStalled) return "stalled";
+  return parkedMs === undefined ? "whole" : "late";
 }
 
 function endCluster(
@@ -235,13 +242,14 @@ function endCluster(
   const findings = signatures.map((signature) => ({
     signatures: [signature],
     violation: { signature, title: signature },
-    text: { steps: [], conclusion: [], hasExcerpt: false },
+    text: { steps: [], conclusion: "", excerpt: null },
   }));
   const proven = signatures.length > 0 ? "invalid" : "valid";
   return {
     kind: "cluster",
     cluster: number,
     first,
+    end: { kind: "judged" },
     status: isUnknown ? "unknown" : proven,
     because: "",
     neighbours: 1,

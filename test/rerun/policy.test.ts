@@ -2,6 +2,10 @@
 
 import { expect, test } from "vitest";
 import type { ResolvedTest } from "../../src/core/resolved-test.js";
+import type { ClusterRecord, RunSummary } from "../../src/record/cluster.js";
+import type { SearchRecord } from "../../src/record/records.js";
+import type { TrialRecord } from "../../src/record/trial.js";
+import { judgeReruns } from "../../src/rerun/next-rerun.js";
 import {
   createRerunPolicy,
   describeDefect,
@@ -11,12 +15,6 @@ import {
 } from "../../src/rerun/policy.js";
 import type { Rerun, Variant } from "../../src/rerun/reruns.js";
 import type { RerunTarget } from "../../src/rerun/target.js";
-import type {
-  ClusterRecord,
-  RunSummary,
-  SearchRecord,
-  TrialRecord,
-} from "../../src/record/records.js";
 import {
   describeCluster,
   describeSearch,
@@ -97,20 +95,39 @@ test.each<[string, readonly SearchRecord[], readonly Partial<Rerun>[]]>([
   ],
   [
     "an interruption checks nothing, and stops the last rerun",
-    [recordRerun(), LAST, recordEnd("unknown", { wasInterrupted: true })],
+    [recordRerun(), LAST, recordEnd("unknown", { end: { kind: "stopped", by: "user" } })],
     [{ result: "passed", isChecked: false }, { result: "stopped" }],
   ],
   [
     "a store that fails before its first trial has failed",
     [recordEnd("invalid")],
-    [{ ...HIT, isWhole: false, isLate: false, seen: [] }],
+    [{ ...HIT, end: "cut", isLate: false, seen: [] }],
   ],
   [
     "one that does not start although it is alone is in doubt",
     [recordEnd("unknown", { neighbours: 0, summary: undefined })],
-    [{ result: "unknown", isWhole: false }],
+    [{ result: "unknown", end: "cut" }],
   ],
   ["one that does not start beside others is not", [recordEnd("unknown", { neighbours: 1 })], []],
+  [
+    "one that crashes in its start is in doubt, even beside others",
+    [
+      recordEnd("unknown", {
+        end: { kind: "suspect", sign: "crash", cause: "unclear" },
+        summary: undefined,
+      }),
+    ],
+    [{ result: "unknown", end: "cut" }],
+  ],
+  [
+    "a wait that is stopped puts only its own rerun in doubt",
+    [
+      recordRerun(),
+      recordRerun({ end: "waiting", isLast: true }),
+      recordEnd("unknown", { end: { kind: "suspect", sign: "wait-abandoned" } }),
+    ],
+    [{ result: "passed", isChecked: false }, { result: "unknown" }],
+  ],
   ["a cluster that ends unused has passed nothing", [recordEnd("valid", { neighbours: 0 })], []],
   [
     "the reruns of another defect, and the walks of a gate, are none of this one",
@@ -129,11 +146,11 @@ test.each<[string, readonly SearchRecord[], readonly Partial<Rerun>[]]>([
 test("a wait in vain spoils only a slow copy", () => {
   const stall = (kind: Variant["kind"]) => {
     const label = { ...LABEL, rerun: { kind, parts: [0] } };
-    return listReruns(PLAN, [recordRerun({ ...label, hasStalled: true })], [])[0];
+    return listReruns(PLAN, [recordRerun({ ...label, end: "stalled" })], [])[0];
   };
 
-  expect(stall("slow")).toMatchObject({ isWhole: false, because: NO_TAKEOVER });
-  expect(stall("count")).toMatchObject({ isWhole: true, because: undefined });
+  expect(stall("slow")).toMatchObject({ end: "cut", because: NO_TAKEOVER });
+  expect(stall("count")).toMatchObject({ end: "stalled", because: undefined });
 });
 
 test("a rerun after which its cluster ends has no result while that is being judged", () => {
@@ -185,7 +202,7 @@ test("the power failure gets a cluster of its own kind, and its reruns that run 
 
 test("a rerun that is still being judged is not made again", () => {
   const policy = createRerunPolicy(PLAN);
-  const { needed } = policy.judge([]).confirmation!.requirements[0]!;
+  const { needed } = judgeReruns(describeDefect(PLAN, [], [])).confirmation!.requirements[0]!;
   const passes = Array.from({ length: needed - 1 }, (_, i) =>
     recordRerun({ situations: ["failover"] }, i + 1),
   );

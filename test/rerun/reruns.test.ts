@@ -186,7 +186,7 @@ test("a fix is confirmed although another defect remains, and the verdict is sti
   // The reruns that a known crash cuts short are made up for.
   const usual = measure(spell("lpc")).like(CORRECT, NEW).reruns.length;
   const { isConfirmed, reruns } = measure(spell("lpc")).like(spell("ppc"), NEW);
-  expect([isConfirmed, reruns.filter(({ isWhole }) => isWhole).length]).toEqual([true, usual]);
+  expect([isConfirmed, reruns.filter(({ end }) => end === "whole").length]).toEqual([true, usual]);
   expect(measure(spell("lpc")).like(spell("c"), NEW).isConfirmed).toBe(false);
 });
 

@@ -50,5 +50,5 @@ test("once a cluster has had room, only the load of that time excuses it", () =>
     blameMachine({ unwritable: null, late: [{ index: 1, time: endS * 1e9, ms }] }, wait);
 
   expect(blame(70, 60_000)).toBeNull();
-  expect(blame(100, 20_000)).toMatch(/too busy to run kvtest for 20 s/);
+  expect(blame(100, 20_000)?.why).toMatch(/too busy to run kvtest for 20 s/);
 });

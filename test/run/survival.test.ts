@@ -131,6 +131,6 @@ test.runIf(process.platform === "linux").each([
   ["has had no takeover yet", { blocks: takeOver(0) }, undefined],
   ["is starved", { blocks: takeOver(1), isStarved: true }, undefined],
 ])("whether a cluster that %s has lost its failover", async (_, store, expected) => {
-  const { lostFailover } = await tryEachNode({ ...store, failover: "1s" });
-  expect(lostFailover).toBe(expected);
+  const { end } = await tryEachNode({ ...store, failover: "1s" });
+  expect(end === "no-takeover" || undefined).toBe(expected);
 });

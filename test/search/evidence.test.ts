@@ -3,10 +3,12 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { SLOW_DISK } from "../../src/core/trial.js";
+import type { RunSummary } from "../../src/record/cluster.js";
+import type { SearchRecord } from "../../src/record/records.js";
+import type { TrialRecord } from "../../src/record/trial.js";
 import { judgeSearch, type SearchShare } from "../../src/search/evidence.js";
 import { chooseJob, type ShareState } from "../../src/search/next-job.js";
 import { countRoom } from "../../src/search/policy.js";
-import type { RunSummary, SearchRecord, TrialRecord } from "../../src/record/records.js";
 import { rounds } from "../support/rounds.js";
 import { recordCluster, recordTrial } from "./search-records.js";
 
@@ -25,8 +27,8 @@ test.each<[string, Partial<TrialRecord>, string]>([
   ["has brought about its situation", { aim: { ...MISSED, count: 1 } }, "valid"],
   ["has shown that the store rules it out", { aim: { ...MISSED, isRuledOut: true } }, "valid"],
   ["has missed it", { aim: MISSED }, "unknown"],
-  ["was cut short", { isWhole: false }, "unknown"],
-  ["did not aim at it", { isAimed: false }, "unknown"],
+  ["was cut short", { end: "cut" }, "unknown"],
+  ["did not aim at it", { purpose: "search" }, "unknown"],
   ["is of another share", { share: "busy" }, "unknown"],
 ])("if the only trial %s, that decides the verdict", (_, trial, status) => {
   expect(judgeTrials([USUAL], trial).status).toBe(status);
@@ -76,11 +78,12 @@ test.each<[string, readonly Partial<TrialRecord>[], string]>([
   ],
   [
     "a-situation-was-not-reached",
-    [{ isWhole: false, effects: ["kill"] }],
+    [{ end: "cut", effects: ["kill"] }],
     "In 1 trials of usual, it never happened that one ended.",
   ],
 ])("a search that lacks evidence says what it is: %s", (nextStep, trials, because) => {
   expect(judgeTrials([{ ...USUAL, effects: ["kill"] }], ...trials)).toEqual({
+    isUnfinished: nextStep === "the-run-was-interrupted" || undefined,
     status: "unknown",
     deciding: [],
     untested: [],
@@ -106,7 +109,7 @@ const DOUBTED = [
 
 test.each<[string, Partial<TrialRecord>, string]>([
   ["its last trial is repeated", {}, "valid"],
-  ["the repetition is cut short", { isWhole: false }, "unknown"],
+  ["the repetition is cut short", { end: "cut" }, "unknown"],
   ["another trial is repeated", { number: 2 }, "unknown"],
   ["a trial of another share is repeated", { share: "busy" }, "unknown"],
   ["another trial has the same number", { isRepeated: false }, "unknown"],
@@ -131,7 +134,10 @@ test("a cluster that did not start prevents no pass, and explains no situation t
 
 test("a drawn test without a verdict prevents a pass only if its database has stalled", () => {
   const judge = (hasStalled: boolean) => {
-    const drawn = { whole: { share: "drawn", number: 0 }, summary: { hasStalled } as RunSummary };
+    const drawn = {
+      whole: { share: "drawn", number: 0 },
+      summary: { hasRecovered: !hasStalled } as RunSummary,
+    };
     const passed = [recordTrial(0), recordCluster(0, "valid")];
     return judgeSearch([USUAL], [...passed, recordCluster(1, "unknown", drawn)]).status;
   };
@@ -161,7 +167,7 @@ function countTries(ending: Partial<TrialRecord>, state: Partial<ShareState>): n
   const records: SearchRecord[] = [];
   for (;;) {
     const job = choose(records, state);
-    if (!job?.isAimed && job?.effect === undefined) return records.length;
+    if (job?.purpose !== "situation" && job?.effect === undefined) return records.length;
 
     records.push(recordTrial(0, { ...job, ...ending }));
     expect(records.length).toBeLessThan(10);
@@ -179,7 +185,7 @@ test.each<[string, Partial<TrialRecord>, Partial<ShareState>, number]>([
 });
 
 test("the last trial of a cluster without a verdict is repeated once, as it was", () => {
-  const label = { share: "usual", number: 4, isAimed: true, effect: "kill" };
+  const label = { share: "usual", number: 4, purpose: "situation", effect: "kill" } as const;
   const first = [recordTrial(0, label), recordCluster(0, "unknown")];
   const second = [recordTrial(1, { ...label, isRepeated: true }), recordCluster(1, "unknown")];
 
@@ -191,7 +197,7 @@ test("after a violation, each share still gets its first trial, but only in a ga
   const records = [recordTrial(0, { aim: MISSED }), recordCluster(0, "invalid")];
   const shares = [USUAL, BUSY];
 
-  expect(choose(records, { shares })).toMatchObject({ share: "busy", isAimed: true });
+  expect(choose(records, { shares })).toMatchObject({ share: "busy", purpose: "situation" });
   expect(choose(records, { shares, goesOn: true })).toBeNull();
 });
 
@@ -212,7 +218,7 @@ test("a cluster that has had a trial takes no room away, even if it ends without
 });
 
 test("any whole trial of a drawn test is all that its share needs", () => {
-  expect(judgeTrials([{ ...USUAL, count: 5 }], { isAimed: false }).status).toBe("valid");
+  expect(judgeTrials([{ ...USUAL, count: 5 }], { purpose: "search" }).status).toBe("valid");
 });
 
 test("the latest cluster that did not start is the reason why a share was never tried", () => {
@@ -246,10 +252,17 @@ test("no records of clusters that have passed turn the evidence of a defect into
   const summary = {} as RunSummary;
   const evidence = fc.constantFrom<readonly SearchRecord[]>(
     [recordTrial(0), recordCluster(0, "invalid")],
-    [recordCluster(0, "unknown", { isSuspect: true })],
-    [recordTrial(0, { lostFailover: true }), recordCluster(0, "unknown", { summary })],
-    [recordCluster(0, "unknown", { isSuspect: true, isMistake: true })],
-    [recordTrial(0, { isWhole: false }), recordCluster(0, "unknown", { isSuspect: true, summary })],
+    [recordCluster(0, "unknown", { end: { kind: "suspect", sign: "crash", cause: "unclear" } })],
+    [recordTrial(0, { end: "no-takeover" }), recordCluster(0, "unknown", { summary })],
+    [
+      recordCluster(0, "unknown", {
+        end: { kind: "suspect", sign: "contradiction", cause: "definition" },
+      }),
+    ],
+    [
+      recordTrial(0, { end: "cut" }),
+      recordCluster(0, "unknown", { end: { kind: "suspect", sign: "wait-in-vain" }, summary }),
+    ],
   );
   const trials = fc.array(
     fc.record({ share: fc.constantFrom("usual", "busy"), isRepeated: fc.boolean() }),

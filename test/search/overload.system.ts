@@ -41,7 +41,7 @@ test.runIf(countCores() > 1).each([
         await new Promise((resolve) => signal!.addEventListener("abort", resolve));
         clearInterval(reports);
         stopped.push(number);
-        await pickTrial!({ effects: ["kill"], isWhole: false, isLast: true });
+        await pickTrial!({ effects: ["kill"], end: "cut", isLast: true });
         throw new Error("stopped");
       },
     });

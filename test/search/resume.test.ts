@@ -1,12 +1,12 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { listEndedTrials, listOpenClusters, recordLateVerdicts } from "../../src/search/resume.js";
 import {
   keepSettled,
   listClusterRecords,
   listTrialRecords,
   type SearchRecord,
 } from "../../src/record/records.js";
+import { listEndedTrials, listOpenClusters, recordLateVerdicts } from "../../src/search/resume.js";
 import { recordCluster, recordTrial } from "./search-records.js";
 
 /** What a process appends before it goes on with a search, if every history passes. */
@@ -16,7 +16,7 @@ const recover = (records: readonly SearchRecord[]): readonly SearchRecord[] =>
     listOpenClusters(records)
       .map(listEndedTrials)
       .filter((trials) => trials.length > 0)
-      .map((trials) => ({ status: "valid", because: "", trials })),
+      .map((trials) => ({ end: { kind: "judged" }, status: "valid", because: "", trials })),
   );
 
 const cluster = fc.record({
@@ -53,8 +53,8 @@ test("however often a search is stopped, it keeps each walk that had ended once,
           if (end === "verdict") records.push(recordCluster(number, "valid", { endedMs }));
           if (end !== "Ctrl-C") continue;
           records.push(
-            recordTrial(number, { folder, number: -1, isWhole: false, isLast: true, endedMs }),
-            recordCluster(number, "unknown", { wasInterrupted: true, endedMs }),
+            recordTrial(number, { folder, number: -1, end: "cut", isLast: true, endedMs }),
+            recordCluster(number, "unknown", { end: { kind: "stopped", by: "user" }, endedMs }),
           );
         }
       }

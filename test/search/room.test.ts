@@ -8,7 +8,7 @@ import { runSearch } from "../../src/search/search.js";
 import { freshDir, until } from "../cli/kvtest.js";
 import { plan } from "../sweep/play-sweep.js";
 
-const PASSED = { effects: ["kill"], isWhole: true, isLast: false };
+const PASSED = { effects: ["kill"], end: "whole", isLast: false } as const;
 
 /** Resolves once three clusters have begun their first trials. */
 async function startSearch() {
@@ -79,7 +79,10 @@ test("a suspect that is still starved gets rid of the parked clusters, and none 
 
   await suspect!.makeRoom!(true);
   expect(parked.map(({ signal }) => signal!.aborted)).toEqual([true, true]);
-  expect(listClusterRecords(records)).toMatchObject([{ isSuspect: true }, { isSuspect: true }]);
+  expect(listClusterRecords(records)).toMatchObject([
+    { end: { kind: "suspect" } },
+    { end: { kind: "suspect" } },
+  ]);
   expect(suspect!.signal!.aborted).toBe(false);
   await end();
 });

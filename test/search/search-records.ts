@@ -1,7 +1,8 @@
 /** Made-up records and states of a search, in which a test sets only what matters to it. */
 
+import type { ClusterRecord } from "../../src/record/cluster.js";
+import type { JobLabel, TrialRecord } from "../../src/record/trial.js";
 import type { ClusterState, SearchState } from "../../src/search/policy.js";
-import type { ClusterRecord, JobLabel, TrialRecord } from "../../src/record/records.js";
 
 /** By default, a whole trial of the share "usual" that aims at its situation. */
 export const recordTrial = (cluster: number, more: Partial<TrialRecord> = {}): TrialRecord => ({
@@ -9,10 +10,10 @@ export const recordTrial = (cluster: number, more: Partial<TrialRecord> = {}): T
   cluster,
   share: "usual",
   number: 0,
-  isAimed: true,
+  purpose: "situation",
   tookMs: 1000,
   effects: [],
-  isWhole: true,
+  end: "whole",
   ...more,
 });
 
@@ -23,6 +24,7 @@ export const recordCluster = (
 ): ClusterRecord => ({
   kind: "cluster",
   cluster,
+  end: { kind: "judged" },
   status,
   because: `Cluster ${cluster} is ${status}.`,
   neighbours: 8,
@@ -40,7 +42,7 @@ export const describeCluster = (
   tookMs: 0,
   isStarting: false,
   isParked: false,
-  hasNoPlace: false,
+  place: "held",
   ...more,
 });
 

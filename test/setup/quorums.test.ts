@@ -61,7 +61,7 @@ const define = (r: number, w: number): DatabaseDefinition => ({
   start: {
     command: "store",
     args: ["--port", "80", "--write-quorum", `${w}`, `--read_quorum=${r}`, "--workers", "2"],
-    files: { "node.json": `{"vnodes": 64, "r": ${r}}` },
+    files: { "node.json": `{"vnodes": 64, "rq": ${r}}` },
     env: { MIN_ACKS: `${w}`, THREADS: "2" },
   },
   http: {
@@ -73,12 +73,45 @@ const define = (r: number, w: number): DatabaseDefinition => ({
 test("the sweep that init proposes varies each quorum, wherever it stands, and nothing else", () => {
   const line = proposeSweep(listAllQuorums(define(2, 2), {}), 3, undefined)!;
   const names = [...line.matchAll(/--set (\S+)=1\.\.2/g)].map(([, name]) => name!);
-  expect(names).toEqual(["MIN_ACKS", "R", "W", "X-Quorum", "r", "read_quorum", "write-quorum"]);
+  expect(names).toEqual([
+    "MIN_ACKS",
+    "R",
+    "W",
+    "X-Quorum",
+    "r",
+    "read_quorum",
+    "rq",
+    "write-quorum",
+  ]);
   expect(line).toMatch(/^npx kvtest sweep --set .* --expect fresh,durable$/);
 
   const settings = Object.fromEntries(names.map((name) => [name, /^[RrX]/.test(name) ? "1" : "3"]));
   const expanded = expandDefinition(define(2, 2), settings, ".");
-  expect(expanded.ok && expanded.value.definition).toEqual(define(1, 3));
+  expect(expanded.ok && expanded.value.definition).toEqual({
+    ...define(1, 3),
+    notes: expect.arrayContaining(["the setting W replaces 2 in http.write"]),
+  });
+});
+
+test("a name that a request and a command line both have is not set by itself, and not proposed", () => {
+  const store = { ...define(2, 2), start: { command: "store", args: ["-W", "4"] } };
+
+  expect(listAllQuorums(store, {}).map(({ name }) => name)).not.toContain("W");
+  expect(expandDefinition(store, { W: "3" }, ".")).toEqual({
+    ok: false,
+    problems: [expect.stringContaining("W stands in http.write and start.args")],
+  });
+});
+
+test("a setting that differs from a quorum only in case is refused, and not made a variable", () => {
+  const http = { read: { path: "/{key}" }, write: { path: "/{key}?w=1" } };
+
+  expect(
+    expandDefinition({ name: "store", start: { command: "store" }, http }, { W: "2" }, "."),
+  ).toEqual({
+    ok: false,
+    problems: [expect.stringContaining("expected one of w, in just that spelling")],
+  });
 });
 
 test("init proposes no sweep without a quorum, and keeps what the user expects", () => {

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { draw } from "../../checker/base/random.js";
-import type { Speed } from "../../src/record/records.js";
+import type { Speed } from "../../src/record/cluster.js";
 import { CommonLoad } from "../../src/sweep/common-load.js";
 import { formatSpeed, isFaster, joinSpeeds } from "../../src/sweep/figures.js";
 import { plan } from "./play-sweep.js";

@@ -35,6 +35,7 @@ function writePart(
 ): string {
   const { dir, append, finish } = openResultsFile<SweepLine>(out, writer, {
     file: "sweep",
+    note: () => undefined,
     seed: 1,
     part: { index, count: 2 },
     options: [],

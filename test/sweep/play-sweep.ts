@@ -4,8 +4,10 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { CheckName } from "../../checker/judge.js";
 import type { Score } from "../../src/diagnosis/scorecard.js";
+import type { RunSummary, Speed } from "../../src/record/cluster.js";
+import type { SearchRecord } from "../../src/record/records.js";
+import type { JobLabel } from "../../src/record/trial.js";
 import type { ClusterState, Job } from "../../src/search/policy.js";
-import type { JobLabel, RunSummary, SearchRecord, Speed } from "../../src/record/records.js";
 import { type PlannedSweep, planSweep, SHARES } from "../../src/sweep/plan.js";
 import { createSweepPolicy } from "../../src/sweep/policy.js";
 import { reportSweep } from "../../src/sweep/report.js";
@@ -91,7 +93,12 @@ export function play(
     const ids = { cluster: records.length, group: index };
     const ended = { kind: "cluster", ...ids, whole, neighbours: 0 } as const;
     if (store.fault === "does not start") {
-      records.push({ ...ended, status: "unknown", because: "n2 did not start." });
+      records.push({
+        ...ended,
+        end: { kind: "not-started", cause: "unclear" },
+        status: "unknown",
+        because: "n2 did not start.",
+      });
       return;
     }
 
@@ -104,12 +111,18 @@ export function play(
       ...ids,
       ...job,
       tookMs: WALK_MS,
-      isWhole: true,
+      end: "whole",
       effects,
       ...found,
     });
     const summary = summarize(job, store, expected);
-    records.push({ ...ended, status: summary.proven, because: "", summary });
+    records.push({
+      ...ended,
+      end: { kind: "judged" },
+      status: summary.proven,
+      because: "",
+      summary,
+    });
   };
 
   for (let elapsedMs = 0; ; ) {
@@ -140,7 +153,7 @@ const describeCluster = ({ label, subject, group }: Job, number: number): Cluste
   tookMs: 0,
   isStarting: true,
   isParked: false,
-  hasNoPlace: false,
+  place: "held",
 });
 
 /** What the walks that take nodes away find. They end at the first outage that blocks a write. */
@@ -198,8 +211,21 @@ function summarize(job: JobLabel, store: Store, expected: readonly CheckName[]):
   const summary: Partial<RunSummary> = {
     dir: `clusters/${job.share} ${job.number}`,
     proven: crashes || isInvalid ? "invalid" : "valid",
-    outline: { scorecard, untested: [] } as Partial<RunSummary["outline"]> as RunSummary["outline"],
-    hasStalled: false,
+    command: "",
+    findings: [],
+    trials: 1,
+    outline: {
+      subject: null,
+      title: "",
+      reason: "",
+      nextStep: null,
+      expected: [],
+      scorecard,
+      untested: [],
+      outcomes: "",
+      reached: null,
+    },
+    hasRecovered: true,
     problem: crashes ? { status: "invalid", because: "n1 crashed." } : undefined,
     figures: {
       read: createSpeed(isCalm ? 1 : WALK_LATENCY_MS),

@@ -1,15 +1,16 @@
 /** Which jobs a sweep gives out, which tests they get, and when its clusters are stopped. */
 
 import { beforeAll, expect, test } from "vitest";
-import type { ClusterState, Job } from "../../src/search/policy.js";
+import type { RunSummary } from "../../src/record/cluster.js";
 import {
   listClusterRecords,
   listTrialRecords,
-  type RunSummary,
   type SearchRecord,
 } from "../../src/record/records.js";
+import type { ClusterState, Job } from "../../src/search/policy.js";
 import { nameShare, type PlannedSweep, SHARES } from "../../src/sweep/plan.js";
 import { createSweepPolicy, describeProgress, runsAlone } from "../../src/sweep/policy.js";
+import { judgeSweep } from "../../src/sweep/rows.js";
 import { describeCluster, describeSearch, recordCluster } from "../search/search-records.js";
 import { CHECKS, plan, play, type Store, WALK_MS } from "./play-sweep.js";
 
@@ -58,7 +59,7 @@ test("only a real measurement runs alone, and records no messages", () => {
 test("simulated measurements run at once, and the walks wait for all of them", () => {
   const others = [];
   for (let job; (job = createSweepPolicy(simulated).next(describeSearch({ others }))); ) {
-    others.push(describeCluster(job.label, { isParked: true, hasNoPlace: true }));
+    others.push(describeCluster(job.label, { isParked: true, place: "given up" }));
   }
   expect(others.map(({ job }) => isFigures(job!))).toEqual([true, true, true, true]);
 });
@@ -122,7 +123,10 @@ test.each<[string, boolean, string, Partial<ClusterState>, number]>([
 ])(
   "a cluster of a refuted setting that %s is stopped: %s",
   (_, isStopped, share, more, elapsedMs) => {
-    const cluster = describeCluster({ share, number: 0, isAimed: true }, { group: 0, ...more });
+    const cluster = describeCluster(
+      { share, number: 0, purpose: "situation" },
+      { group: 0, ...more },
+    );
     const isObsolete = (store: Store) =>
       createSweepPolicy(real).isObsolete(
         cluster,
@@ -149,7 +153,7 @@ test("the first walk of each mix is a whole one that runs to its end, since a se
   );
 
   expect(firsts.length).toBeGreaterThan(0);
-  expect(firsts.filter(({ isAimed, isShort }) => isAimed !== true || isShort)).toEqual([]);
+  expect(firsts.filter(({ purpose, isShort }) => purpose !== "situation" || isShort)).toEqual([]);
 });
 
 test("a cluster stays with its setting while that lacks something", () => {
@@ -184,7 +188,9 @@ test("after its time, a sweep tests only its best setting, and the next if that 
 test("the best setting is tested first, and the progress says for how long it keeps the sweep", () => {
   const stores = [{ ms: 9 }, { ms: 2 }];
   const walks = listTrialRecords(play(real, stores, { forMs: 100 * WALK_MS }));
-  const busy = walks.filter(({ share, isAimed }) => isAimed && share.endsWith("busy"));
+  const busy = walks.filter(
+    ({ share, purpose }) => purpose === "situation" && share.endsWith("busy"),
+  );
   const records = measure(real, stores);
   const { overtime } = describeProgress(real, describeSearch({ records, elapsedMs: 1e9 }));
 
@@ -196,7 +202,7 @@ test("a sweep without a favourite says for how long the walks that have begun ma
   const refuted = { violates: ["fresh"], stale: 9 } as const;
   const records = measure(real, [refuted, refuted]);
   const share = nameShare(real.settings[0]!, SHARES.oneDown);
-  const others = [describeCluster({ share, number: 0, isAimed: true }, { group: 0 })];
+  const others = [describeCluster({ share, number: 0, purpose: "situation" }, { group: 0 })];
   const { overtime } = describeProgress(real, describeSearch({ records, others, elapsedMs: 1e9 }));
 
   expect(overtime?.reasons).toEqual([real.settings[0]!.name]);
@@ -227,6 +233,6 @@ test("a setting with nothing left to violate still expects what its test does", 
 });
 
 test("the policy's verdict is a row for each setting", () => {
-  const rows = createSweepPolicy(real).judge(play(real, [{ stale: 1 }, {}]));
+  const rows = judgeSweep(real, play(real, [{ stale: 1 }, {}]));
   expect(rows.map(({ status }) => status)).toEqual(["invalid", "valid"]);
 });

@@ -132,7 +132,7 @@ test("nothing starts beside a measurement, unless its cluster is parked", () => 
     const running = areParked.map((isParked, i) => ({
       job: { share: `${i}: figures`, number: 0 },
       tookMs: 0,
-      isParked,
+      place: isParked ? ("given up" as const) : ("held" as const),
     }));
     const state = { shares, records: [], running, others: running.length, subject: null };
     return chooseSweepJob(sweep.settings, { ...state, leftMs: WALK_MS })?.share;

@@ -9,7 +9,6 @@ import type { Parsed } from "../../core/fields.js";
 import { DefiniteError } from "../database-client.js";
 import { openSocket, type TlsSettings } from "../tls.js";
 import {
-  describeExcess,
   encodeOperands,
   fillJson,
   fillText,
@@ -20,6 +19,7 @@ import {
   type Protocol,
   type ReceivedReply,
   type ReplyRules,
+  ReplyTooLarge,
   type Requests,
   replyRules,
   requestHeaders,
@@ -260,7 +260,7 @@ function sendRequest(
         bytes += chunk.length;
         chunks.push(chunk);
         if (bytes <= limits.bytesMax) return;
-        reject(new Error(describeExcess(limits)));
+        reject(new ReplyTooLarge(limits, response.statusCode));
         sent.destroy();
       });
       response.on("end", () => {

@@ -14,12 +14,12 @@ import {
   type ClientFiles,
   createErrorReply,
   createTextReply,
-  describeExcess,
   fillText,
   type Limits,
   OPERATIONS,
   type Protocol,
   type ReplyRules,
+  ReplyTooLarge,
   type Requests,
   replyRules,
   requestLine,
@@ -144,7 +144,7 @@ function runLine(
     for (const name of ["stdout", "stderr"] as const) {
       child[name].setEncoding("utf8").on("data", (chunk: string) => {
         output[name] += chunk;
-        if (output[name].length > limits.bytesMax) reject(new Error(describeExcess(limits)));
+        if (output[name].length > limits.bytesMax) reject(new ReplyTooLarge(limits));
       });
     }
     child.on("error", reject).on("close", (code, signal) => {

@@ -126,6 +126,14 @@ export class Versions {
     return this.#written.get(key)?.has(identify(value)) === true;
   }
 
+  /** Whether a text is in any value that was written to the key. */
+  isPartOfWritten(key: string, text: string): boolean {
+    const written = this.#written.get(key);
+    return (
+      this.isWritten(key, text) || [...(written?.keys() ?? [])].some((one) => one.includes(text))
+    );
+  }
+
   /**
    * The sibling that stands for a read where a model knows only one value: that whose write began last.
    * A value that nobody wrote comes before all others, so that it is reported.

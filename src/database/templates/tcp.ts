@@ -9,13 +9,13 @@ import { DefiniteError } from "../database-client.js";
 import { openSocket } from "../tls.js";
 import {
   createTextReply,
-  describeExcess,
   fillJson,
   fillText,
   isJsonTemplate,
   type Limits,
   type Protocol,
   type ReplyRules,
+  ReplyTooLarge,
   type Requests,
   replyRules,
   requestLine,
@@ -106,7 +106,7 @@ function receive(socket: Duplex, replies: "line" | "packet", limits: Limits): Pr
       text += chunk;
       if (replies === "packet" || chunk.includes("\n")) {
         resolve(createTextReply(text.split(/\r?\n/, 1)[0]!));
-      } else if (text.length > limits.bytesMax) reject(new Error(describeExcess(limits)));
+      } else if (text.length > limits.bytesMax) reject(new ReplyTooLarge(limits));
       else timer = timer?.refresh() ?? setTimeout(giveUp, LINE_WAIT_MS);
     });
   }).finally(() => {

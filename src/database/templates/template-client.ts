@@ -12,8 +12,10 @@ import type { Exchange, Reply } from "../../core/client.js";
 import type { Address, Endpoint } from "../../core/endpoint.js";
 import { formatReply, shorten } from "../../core/exchange-text.js";
 import { type DatabaseClient, DefiniteError, type OperationOptions } from "../database-client.js";
+import { ExcusedReply } from "../excused-reply.js";
 import type { ReplyForms } from "../reply-forms.js";
 import { decodeText, decodeValues, markUnexpected, WrittenValues } from "../written-values.js";
+import { listTraits } from "./acknowledgements.js";
 import { fetchReply, type HttpRequest } from "./http.js";
 import type { Templates } from "./protocols.js";
 import {
@@ -47,7 +49,9 @@ import {
   type ParsedReply,
   parseReply,
   type ReplyRules,
+  ReplyTooLarge,
   readReply,
+  reportsError,
   type TransactionStep,
   type TransactionTemplate,
 } from "./template.js";
@@ -73,7 +77,11 @@ export type FindEndpoint = (url: URL) => Endpoint | null;
  * A read of a key that has existed got a reply of `absentOrFailed`. Taking it for a missing key
  * could accuse a correct store.
  */
-export class AbsentOrFailed extends Error {}
+export class AbsentOrFailed extends ExcusedReply {
+  constructor(message: string) {
+    super("absent-or-failed", message);
+  }
+}
 
 /**
  * Whether the node has answered the read of an existing key as it might for a missing key. Such a
@@ -89,9 +97,7 @@ export function lacksValue(error: unknown): boolean {
 /** The statuses of a refused compare-and-set, unless the template lists its own. */
 const MISMATCH = [409, 412] as const;
 const REDIRECTS_MAX = 5;
-const REPLY_BYTES_MAX = 2 ** 20;
-/** The limit for replies that may have all keys. */
-const LONG_REPLY_BYTES_MAX = 64 * 2 ** 20;
+const REPLY_BYTES_MAX = 64 * 2 ** 20;
 const ERROR_LENGTH = 120;
 /** Refusals are compared with each other, so more of their text is kept. */
 const REFUSAL_LENGTH = 1000;
@@ -122,7 +128,7 @@ export function createTemplateClient(
     return connections.send(f, { ...operands, context: versions.contexts.get(key) }, options);
   };
   const values = WrittenValues.of(templates.requests);
-  const { read, write, delete: remove, cas, dump, append, readList } = templates.requests;
+  const { read, delete: remove, cas, dump, append, readList } = templates.requests;
   const { transaction } = templates;
 
   /**
@@ -142,8 +148,14 @@ export function createTemplateClient(
     options: OperationOptions,
     interpret: (reply: ParsedReply) => Json,
   ): Promise<Json> => {
-    const { notDone = [], absentOrFailed = [] } = templates.requests[f]!;
-    const reply = await send(f, { key }, options);
+    const { notDone = [], absentOrFailed = [], value: place } = templates.requests[f]!;
+    const reply = await send(f, { key }, options).catch((error: unknown) => {
+      const isOfOneValue = f === "read" && place?.includes("/{key}") !== true;
+      if (error instanceof ReplyTooLarge && isSuccess(error.status) && isOfOneValue) return error;
+      throw error;
+    });
+    // No value that kvtest writes is nearly as large.
+    if (reply instanceof ReplyTooLarge) return markUnexpected(reply.message);
     if (matches(notDone, reply, key)) throw new Error(describe(reply));
     if (matches(absentOrFailed, reply, key)) {
       if (!values.existing.has(key)) return null;
@@ -190,17 +202,51 @@ export function createTemplateClient(
     return limit(interpretRead(read, reply, { key, found, values, forms }));
   };
 
+  const sendsContext =
+    read.context !== undefined && JSON.stringify(remove ?? {}).includes("{context}");
+
+  /** Learns the context of a key anew. @throws DefiniteError, because nothing has been changed yet */
+  const readContextOf = async (key: string, options: OperationOptions): Promise<void> => {
+    const unreported = { ...options, onSiblings: undefined };
+    try {
+      await readKey("read", key, unreported, (reply) => readVersions(key, reply, unreported));
+    } catch (error) {
+      if (error instanceof UnreadSiblings || error instanceof DefiniteError) throw error;
+      throw new DefiniteError(
+        "unreachable",
+        `the read for its context failed: ${errorMessage(error)}`,
+      );
+    }
+  };
+
+  /** @throws unless the reply is the store's own word that it has carried out the request */
+  const requireAcknowledged = (f: Operation, reply: ParsedReply, key: string): void => {
+    const spec = templates.requests[f]!;
+    requireOk(spec, reply, key);
+    if (spec.ok !== undefined || forms === undefined) return;
+
+    const isData = (text: string): boolean =>
+      key.includes(text) ||
+      versions.isPartOfWritten(key, text) ||
+      nodes?.some(({ name }) => name === text) === true;
+    if (forms.acknowledges(f, listTraits(reply, isData))) return;
+    const advice = `if it means success, list it in ${templates.name}.${f}.ok`;
+    throw new ExcusedReply("unknown-reply", `${describe(reply)} (${advice})`);
+  };
+
   return decodeValues(values, {
     read: (key: string, options: OperationOptions) =>
       readKey("read", key, options, (reply) => readVersions(key, reply, options)),
     async write(key: string, value: Json, options: OperationOptions) {
       if (value === null) forms?.addOtherChange(key, null);
-      requireOk(write, await send("write", { key, value }, options), key);
+      requireAcknowledged("write", await send("write", { key, value }, options), key);
       values.existing.add(key);
     },
     ...(remove && {
       async delete(key: string, options: OperationOptions) {
         forms?.addOtherChange(key, null);
+        // A delete replaces only what its context covers, and no read shows that it has left a sibling.
+        if (sendsContext) await readContextOf(key, options);
         const reply = await send("delete", { key }, options);
         // The patterns of the read may describe a success without a value. Outside of HTTP the
         // defaults are too vague.
@@ -208,7 +254,7 @@ export function createTemplateClient(
         const foundNothing =
           isAbsent(rules, reply, key) || (!isSuccess(reply.status) && isAbsent(read, reply, key));
         if (foundNothing) throw new DefiniteError("mismatch", describe(reply));
-        requireOk(remove, reply, key);
+        requireAcknowledged("delete", reply, key);
       },
     }),
     ...(cas && {
@@ -223,7 +269,7 @@ export function createTemplateClient(
           (isUsualRefusal && !matches(cas.notDone ?? [], reply, key));
         if (isRefusal) throw new DefiniteError("mismatch", describe(reply, REFUSAL_LENGTH));
 
-        requireOk(cas, reply, key);
+        requireAcknowledged("cas", reply, key);
         values.existing.add(key);
       },
     }),
@@ -267,7 +313,7 @@ export function createTemplateClient(
             const interpret = (reply: ParsedReply) => requireList(readList!, reply, key);
             return [[f, key, await readKey("readList", key, options, interpret)]];
           }
-          requireOk(append, await send("append", { key, value }, options), key);
+          requireAcknowledged("append", await send("append", { key, value }, options), key);
           values.existing.add(key);
           return [step];
         },
@@ -300,7 +346,8 @@ function requireResults(rules: ReplyRules, reply: ParsedReply, count: number): r
   if (results !== undefined && isArray(results) && results.length === count) return results;
 
   const place = rules.value === undefined ? "" : ` at ${rules.value}`;
-  throw new Error(
+  throw new ExcusedReply(
+    "unreadable-reply",
     `invalid reply (expected a list of ${count} results${place}): ${describe(reply)}`,
   );
 }
@@ -328,11 +375,17 @@ export async function requestJson(
 const describe = (reply: Reply, length = ERROR_LENGTH): string =>
   `${reply.code === undefined ? "HTTP " : ""}${formatReply(reply, length)}` || "an empty reply";
 
+/** Unless the definition says so, only its words make a reply with the status of a success an error. */
+function failWith(spec: ReplyRules, reply: ParsedReply): Error {
+  const isByWords = spec.ok === undefined && isSuccess(reply.status) && reportsError(reply);
+  return isByWords ? new ExcusedReply("error-reply", describe(reply)) : new Error(describe(reply));
+}
+
 function requireOk(spec: ReplyRules, reply: ParsedReply, key: string): void {
   if (matches(spec.notDone ?? [], reply, key)) {
     throw new DefiniteError("bad-request", describe(reply));
   }
-  if (!isOk(spec, reply, key)) throw new Error(describe(reply));
+  if (!isOk(spec, reply, key)) throw failWith(spec, reply);
 }
 
 export const isMismatch = (error: unknown): boolean =>
@@ -379,7 +432,10 @@ function interpretRead(
       ? found === undefined
       : isOpenJson(reply.text) || values.hasBeginning(key, reply.text);
   if (reply.mayBeCut === true && (reply.text === "" || lacksItsEnd)) {
-    throw new Error(`the connection ended before the reply was complete: ${describe(reply)}`);
+    throw new ExcusedReply(
+      "cut-reply",
+      `the connection ended before the reply was complete: ${describe(reply)}`,
+    );
   }
   return markUnexpected(reply.text, reply.code === undefined ? `HTTP ${reply.status} ` : "");
 }
@@ -422,9 +478,12 @@ export function readValue(
 function requireValue(spec: ReplyRules, reply: ParsedReply, key: string): Json {
   const reading = readReply(spec, reply, key);
   if (reading.kind === "value") return reading.value;
-  const lacks =
-    reading.kind === "missing" ? `invalid reply (expected ${spec.value ?? "JSON"}): ` : "";
-  throw new Error(lacks + describe(reply));
+  if (reading.kind === "error") throw failWith(spec, reply);
+  const expected = spec.value ?? "JSON";
+  throw new ExcusedReply(
+    "unreadable-reply",
+    `invalid reply (expected ${expected}): ${describe(reply)}`,
+  );
 }
 
 /** Returns the list in a reply, or null if it is empty or does not exist. */
@@ -434,7 +493,10 @@ function requireList(spec: ReplyRules, reply: ParsedReply, key: string): Json {
   const list = decodeText(requireValue(rules, reply, key));
   if (list === null && (reply.text.trim() !== "" || isAbsent(rules, reply, key))) return null;
   if (!isArray(list)) {
-    throw new Error(`invalid reply (expected a list in JSON): ${describe(reply)}`);
+    throw new ExcusedReply(
+      "unreadable-reply",
+      `invalid reply (expected a list in JSON): ${describe(reply)}`,
+    );
   }
 
   const isEncoded = spec.base64?.includes("value") === true;
@@ -519,13 +581,10 @@ class Connections {
     operands: Operands,
     options: OperationOptions,
   ): Promise<ParsedReply> {
-    const mayHaveAllKeys = operands.key === undefined || spec.value?.includes("/{key}") === true;
-    const bytesMax = mayHaveAllKeys ? LONG_REPLY_BYTES_MAX : REPLY_BYTES_MAX;
-
     let at = this.#home;
     let request = first;
     for (let redirects = 0; ; redirects++) {
-      const { location: sentLocation, ...raw } = await this.#sendTo(at, request, bytesMax, options);
+      const { location: sentLocation, ...raw } = await this.#sendTo(at, request, options);
       const reply = parseReply(raw);
       const location = sentLocation ?? findRedirect(spec, reply, operands.key ?? "");
       if (location === null) return reply;
@@ -559,12 +618,7 @@ class Connections {
     }
   }
 
-  async #sendTo(
-    at: Endpoint,
-    request: Exchange["request"],
-    bytesMax: number,
-    options: OperationOptions,
-  ) {
+  async #sendTo(at: Endpoint, request: Exchange["request"], options: OperationOptions) {
     const { name: node } = at;
     const { protocol, requests } = this.#templates;
     const { signal, onExchange } = options;
@@ -581,7 +635,10 @@ class Connections {
     };
     signal.addEventListener("abort", giveUp);
     try {
-      const { location, headers, ...reply } = await connection.send(request, { signal, bytesMax });
+      const { location, headers, ...reply } = await connection.send(request, {
+        signal,
+        bytesMax: REPLY_BYTES_MAX,
+      });
       record({ reply, headerNames: headers && Object.keys(headers) });
       return { location, headers, ...reply };
     } catch (error) {

@@ -19,7 +19,7 @@ import type { SharedBoundary } from "../../../nemesis/host/shared-boundary.js";
 import type { Exchange, Reply } from "../../core/client.js";
 import type { Endpoint } from "../../core/endpoint.js";
 import type { Output, Parsed } from "../../core/fields.js";
-import { isNestedTooDeeply, NESTING_MAX } from "../../core/nesting.js";
+import { isNestedTooDeeply } from "../../core/nesting.js";
 import { fillTemplate } from "../database-client.js";
 import type { TlsSettings } from "../tls.js";
 
@@ -94,8 +94,9 @@ export const replyRules = {
     .array(z.enum(["key", "value"]), "expected [key], [value] or [key, value]")
     .exactOptional(),
   /**
-   * Replies without an error status that mean success. Default: all but those like { success: false
-   * } or { error: "..." }.
+   * Replies without an error status that mean success. Default: for a read, all but those like
+   * { success: false } or { error: "..." }; for a write, those with the status, members and words
+   * that the store has shown before the first fault.
    */
   ok: replies,
   /**
@@ -251,8 +252,15 @@ export interface Limits {
   readonly bytesMax: number;
 }
 
-export const describeExcess = ({ bytesMax }: Limits): string =>
-  `the reply is larger than ${bytesMax / 2 ** 20} MiB`;
+/** A connection has stopped reading a reply. `status` is that of the reply, as far as it was seen. */
+export class ReplyTooLarge extends Error {
+  readonly status: number;
+
+  constructor({ bytesMax }: Limits, status = 200) {
+    super(`the reply is larger than ${bytesMax / 2 ** 20} MiB`);
+    this.status = status;
+  }
+}
 
 /**
  * A mistake in the templates that a connection has noticed. `field` is the path below the field of
@@ -360,10 +368,8 @@ export interface ParsedReply extends Omit<ReceivedReply, "location"> {
 
 export function parseReply(reply: Reply): ParsedReply {
   const json = parseData(reply.text);
-  if (json !== undefined && isNestedTooDeeply(json)) {
-    throw new Error(`the reply is nested more than ${NESTING_MAX} levels deep`);
-  }
-  return { json, ...reply };
+  // No value is nested so deeply, so such a reply is only a text, and is judged like any other.
+  return { json: json !== undefined && isNestedTooDeeply(json) ? undefined : json, ...reply };
 }
 
 export const isSuccess = (status: number): boolean => status >= 200 && status < 300;

@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { NO_UNDO_JOURNAL } from "../../../nemesis/host/undo-journal.js";
+import { hideSecretsInLogs, markLogs } from "../../cluster/log-secrets.js";
 import { NodeStartError } from "../../cluster/node.js";
 import { OWN_PREFIX } from "../../core/client.js";
 import type { WaitObserver } from "../../core/log.js";
@@ -21,7 +22,6 @@ import {
 import { listWarnings } from "../../database/smoke-test/diagnose.js";
 import { DefinitionError } from "../../database/smoke-test/mistake.js";
 import type { Survey } from "../../database/smoke-test/survey.js";
-import { hideSecretsInLogs } from "../../directory/node-logs.js";
 
 export interface TriedCluster {
   readonly cluster: ReachableCluster;
@@ -97,6 +97,7 @@ export async function tryDatabase<T>(
     removeFiles();
     return result;
   } catch (error) {
+    markLogs(dir);
     hideSecretsInLogs(dir);
     rmSync(signal.aborted ? dir : join(dir, "data"), { recursive: true, force: true });
     if (signal.aborted) throw new UsageError("interrupted", []);

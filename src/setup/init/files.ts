@@ -2,6 +2,7 @@
 
 import { Document, visit } from "yaml";
 import { isObject } from "../../../checker/base/json.js";
+import { RAW_LOGS_MARK } from "../../cluster/log-secrets.js";
 import { listWorkflowCommands } from "../../cluster/packages.js";
 import { hideSecrets } from "../../core/secrets.js";
 import type { DatabaseDefinition } from "../../database/definition.js";
@@ -198,7 +199,15 @@ interface WorkflowSteps {
   readonly install: readonly string[];
   /** The npm packages that its client needs. */
   readonly packages: readonly string[];
+  /** The variables that the definition reads its secrets from. Default: none. */
+  readonly secrets?: readonly string[];
 }
+
+/** The lines that give a step the secrets of the repository with these names. */
+const formatSecrets = (names: readonly string[]): string =>
+  names.length === 0
+    ? ""
+    : `\n        env:${names.map((name) => `\n          ${name}: \${{ secrets.${name} }}`).join("")}`;
 
 export const listOwnSteps = (definition: DatabaseDefinition): WorkflowSteps => ({
   install: ["# CHANGE: build the database, or install its dependencies."],
@@ -233,7 +242,7 @@ function listInstallLines(packages: readonly string[], usesNpm: boolean) {
 /** The workflow for GitHub Actions. `usesNpm`: whether package.json lists kvtest. */
 export const formatWorkflow = (
   suite: string,
-  { install, packages }: WorkflowSteps,
+  { install, packages, secrets = [] }: WorkflowSteps,
   usesNpm: boolean,
 ): string => `name: kvtest
 on: [push, pull_request]
@@ -253,7 +262,9 @@ jobs:
           sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
       ${install.join("\n      ")}
       ${listInstallLines(packages, usesNpm).join("\n      ")}
-      - run: ${usesNpm ? "npx " : ""}kvtest ci ${suite} --for 5m --junit kvtest.xml
+      - run: ${usesNpm ? "npx " : ""}kvtest ci ${suite} --for 5m --junit kvtest.xml${formatSecrets(secrets)}
+      - run: find . -name ${RAW_LOGS_MARK} -execdir rm -rf logs ';' # If kvtest was killed, it has not hidden the secrets in these.
+        if: always()
       - uses: actions/upload-artifact@v4
         if: always()
         with:

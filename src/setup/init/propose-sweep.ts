@@ -2,7 +2,13 @@
 
 import { sortBy, uniqBy } from "es-toolkit";
 import type { DatabaseDefinition } from "../../database/definition.js";
-import { countsCopies, isQuorum, listQuorums, type Quorum } from "../../database/quorums.js";
+import {
+  countsCopies,
+  isQuorum,
+  listQuorums,
+  type Quorum,
+  reviewQuorumSettings,
+} from "../../database/quorums.js";
 
 /** The quorums in the requests, arguments, variables and settings of a definition whose nodes are final. */
 export function listAllQuorums(
@@ -15,7 +21,10 @@ export function listAllQuorums(
   const named = [...Object.entries(settings), ...variables]
     .filter(([name, value]) => isQuorum(name, value) && /^\d+$/.test(value))
     .map(([name, value]) => ({ name, value: Number(value) }));
-  return uniqBy([...named, ...listQuorums(definition)], ({ name }) => name);
+  const unambiguous = listQuorums(definition).filter(
+    ({ name }) => reviewQuorumSettings(definition, { [name]: "1" }).problems.length === 0,
+  );
+  return uniqBy([...named, ...unambiguous], ({ name }) => name);
 }
 
 /**

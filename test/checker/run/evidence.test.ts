@@ -232,9 +232,16 @@ test.each<[string, readonly Line[]]>([
 });
 
 test("a node that got the signal which ended the run is not blamed", () => {
-  const during = [...COMPLETE.during, ...exit({ status: "signal SIGTERM" })];
+  const ended = exit({ status: "signal SIGTERM" });
+  const during = [...COMPLETE.during, ...ended, ...note("stopping", null)];
   expect(judge({ during, end: note("end", { interrupted: true }) })).toMatch(/^unknown/);
   expect(judge({ during })).toMatch(/^invalid/);
+});
+
+test("an interruption does not excuse a node that a signal has ended long before", () => {
+  const during = [...exit({ status: "signal SIGKILL" }), ...COMPLETE.during];
+  const end = [...note("stopping", null), ...note("end", { interrupted: true })];
+  expect(judge({ during, end })).toMatch(/^invalid/);
 });
 
 test("if nothing is expected, the verdict is unknown and says what was observed", () => {

@@ -133,7 +133,10 @@ test("each zero has its reason, and only a possible situation that a trial waite
     0,
   ]);
   expect(
-    explain({ ...AIMED, baseline: { failover: { ms: null, blocked: "keys stayed blocked" } } }),
+    explain({
+      ...AIMED,
+      baseline: { failover: { state: "blocked", blocked: "keys stayed blocked" } },
+    }),
   ).toEqual(["keys stayed blocked", 0]);
 });
 
@@ -213,8 +216,8 @@ test("where clients look for a node themselves, any write counts while a majorit
   expect([count("n2+n3"), count("n1+n2+n3")]).toEqual([1, 0]);
 });
 
-const FIXED = { baseline: { failover: { ms: null } } };
-const BLOCKED = { baseline: { failover: { ms: null, blocked: "keys stayed blocked" } } };
+const FIXED = { baseline: { failover: { state: "never" } } };
+const BLOCKED = { baseline: { failover: { state: "blocked", blocked: "keys stayed blocked" } } };
 const withoutEach = (nodes: readonly string[]) =>
   nodes.map((node) => `cut ${node}, probe served, back ${node}`).join(", ");
 const TOO_SLOW = note("left-out", {
@@ -225,13 +228,13 @@ const TOO_SLOW = note("left-out", {
 test.each<[SituationId, string | null, string, Parameters<typeof tell>[1]?]>([
   ["failover", "only one node", STALLED, { start: { nodes: ["n1"] } }],
   ["failover", null, STALLED, { start: { nodes: ["n1", "n2"] } }],
-  ["second-loss", null, STORIES.failover[0], { baseline: { failover: { ms: null } } }],
-  ["failover", "no failover", STALLED, { baseline: { failover: { ms: null } } }],
+  ["second-loss", null, STORIES.failover[0], { baseline: { failover: { state: "never" } } }],
+  ["failover", "no failover", STALLED, { baseline: { failover: { state: "never" } } }],
   [
     "failover",
     "these settings",
     STALLED,
-    { baseline: { failover: { ms: null, isImplied: true } } },
+    { baseline: { failover: { state: "never", isImplied: true } } },
   ],
   ["failover", null, STALLED, { baseline: { leader: null } }],
   [
@@ -247,7 +250,7 @@ test.each<[SituationId, string | null, string, Parameters<typeof tell>[1]?]>([
     "failover",
     "without failing it first",
     withoutEach(NODES),
-    { more: note("measured", { ms: 5, nodes: [] }) },
+    { more: note("measured", { state: "known", ms: 5, nodes: [] }) },
   ],
   ["failover", "without failing it first", withoutEach(["n1"]), AIMED],
   ["failover", null, withoutEach(["n1", "n2"])],
@@ -281,7 +284,7 @@ test.each<[SituationId, string | null, string, Parameters<typeof tell>[1]?]>([
 });
 
 test("a cluster that has not tried a situation does not make it possible", () => {
-  const tried = tell(STALLED, { ...AIMED, baseline: { failover: { ms: null } } });
+  const tried = tell(STALLED, { ...AIMED, baseline: { failover: { state: "never" } } });
 
   expect(listMissed(sumReached([tell(STALLED), tried]))).toEqual([]);
   expect(listMissed(null)).toEqual([]);
@@ -359,7 +362,7 @@ test("saved counts are read back unchanged, with what was ruled out", () => {
 });
 
 test("the summary says why takeovers were not tested", () => {
-  const reached = tell(STALLED, { ...AIMED, baseline: { failover: { ms: null } } });
+  const reached = tell(STALLED, { ...AIMED, baseline: { failover: { state: "never" } } });
 
   expect(listUnreached(reached)).toMatchObject([
     { what: ["takeovers"], why: "the database states that it has no failover" },
@@ -479,14 +482,4 @@ test("a split is a partition in which both sides are known to have acknowledged 
   expect(listSplits(recordStory(split, { baseline: { canProbeKeys: false } }))).toEqual([]);
   expect(listSplits(toHistory(note("start", {})))).toEqual([]);
   expect(listSplits(toHistory(fault("f1", "begin")))).toEqual([]);
-});
-
-test("the lists of keys that earlier versions recorded are read as served, and miss no aim", () => {
-  const history = recordStory("kill n1, probe served, back n1", AIMED);
-  const value = { atOnce: [], takenOver: [{ key: "p", node: "n2", ms: 5, index: 5 }], blocked: [] };
-  const run = history.run.map((event) => (event.f === "keys" ? { ...event, value } : event));
-  const reached = countSituations({ ...history, run })!;
-
-  expect(reached.situations[0]).toMatchObject({ id: "all-served", count: 1 });
-  expect(listMissed(reached)).toEqual([]);
 });
