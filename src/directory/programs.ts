@@ -4,7 +4,7 @@
  */
 
 import { readFileSync, readlinkSync, statSync } from "node:fs";
-import { join, resolve } from "node:path";
+import { join, relative, resolve } from "node:path";
 import { attempt } from "es-toolkit";
 import * as z from "zod";
 import { FORMAT } from "../core/format.js";
@@ -47,9 +47,12 @@ export function savePrograms(dir: string, pids: readonly number[]): void {
 /** Its executable, and whatever its arguments may name, such as a script, a jar or a file of options. */
 function listFilesOfProcess(pid: number): readonly string[] {
   const [, files] = attempt(() => {
-    const cwd = readlinkSync(`/proc/${pid}/cwd`);
+    // Seen from outside of a sandbox, each of its paths begins with its root.
+    const root = readlinkSync(`/proc/${pid}/root`);
+    const follow = (link: string): string =>
+      join("/", relative(root, readlinkSync(`/proc/${pid}/${link}`)));
     const words = readFileSync(`/proc/${pid}/cmdline`, "utf8").split(/[\0=:]/);
-    return [readlinkSync(`/proc/${pid}/exe`), ...words.map((word) => resolve(cwd, word))];
+    return [follow("exe"), ...words.map((word) => resolve(follow("cwd"), word))];
   });
   return files ?? [];
 }
