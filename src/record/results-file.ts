@@ -101,7 +101,7 @@ export function readResultsFile<Line extends ResultsLine>(dir: string): ResultsF
   const file = join(dir, RESULTS_FILE);
   const read = readResults(file);
   const [first, ...others] = read.lines;
-  const refusal = refuseLaterFormat(first);
+  const refusal = refuseLaterFormat(read.unchecked);
   if (refusal !== null) throw new UsageError("cannot read the results:", [`${file}: ${refusal}`]);
   if (!isObject(first)) return null;
 
@@ -289,7 +289,8 @@ function readResults(file: string) {
   const lines = split.map(({ json, sum }, i) =>
     sum === checksum(split[i - 1]?.sum ?? "", json) ? parseJson(json) : undefined,
   );
-  return { lines, isTorn };
+  // A later format may have other checksums.
+  return { lines, isTorn, unchecked: parseJson(texts[0] ?? "") };
 }
 
 const checksum = (previous: string, json: string): string =>

@@ -27,10 +27,11 @@ export function upgradeResults(
   const isFirst = header["writer"] === undefined;
   const writer = header["writer"] ?? nameWriter(header["dir"]);
   const complete = { ...header, format: FORMAT, writer };
-  if (!isFirst) return { header: complete, lines: lines.flatMap(upgradeLine) };
-
-  const whole = writer === "sweep" ? [...addReport(readSweep()), ...lines] : addSearch(lines);
-  return { header: complete, lines: whole.flatMap(upgradeLine) };
+  let whole = lines;
+  if (isFirst) {
+    whole = writer === "sweep" ? [...addReport(readSweep()), ...lines] : addSearch(lines);
+  }
+  return { header: complete, lines: whole.flatMap((line) => upgradeLine(line, lines)) };
 }
 
 /** The folder of format 1 has a name such as `20270105-141203-sweep`. */
@@ -67,14 +68,17 @@ function upgradeSetting(setting: Json): JsonObject {
   return { flaws: [], requests: { failed: 0, total: 0 }, ...fields, ...speeds };
 }
 
-function upgradeLine(line: JsonObject): readonly object[] {
+function upgradeLine(line: JsonObject, all: readonly JsonObject[]): readonly object[] {
   switch (typeof line["kind"] === "string" ? line["kind"] : "") {
     case "trial":
       return [upgradeTrialRecord(line)];
     case "cluster":
       return [upgradeClusterRecord(line)];
-    case "result":
-      return [{ ...line, result: upgradeResult(readFields(line["result"])) }];
+    case "result": {
+      const result = readFields(line["result"]);
+      const trials = all.filter(({ kind, test }) => kind === "trial" && test === result["name"]);
+      return [{ ...line, result: upgradeResult(result, trials) }];
+    }
     case "search":
       return [{ ...line, scope: upgradeScope(readFields(line["scope"])) }];
     // The story of the result has what the reruns of format 1 have measured.
@@ -175,21 +179,24 @@ const upgradeViolation = (violation: JsonObject): JsonObject => ({
   ...violation,
 });
 
-const upgradeResult = (result: JsonObject): object => ({
+const upgradeResult = (result: JsonObject, trials: readonly JsonObject[]): object => ({
   ...result,
-  attempts: readItems(result["attempts"]).map(readFields).map(upgradeAttempt),
+  attempts: readItems(result["attempts"])
+    .map(readFields)
+    .map((one) => upgradeAttempt(one, trials.filter(({ seed }) => seed === one["seed"]).length)),
 });
 
-function upgradeAttempt({ story, shrunkDir, ...attempt }: JsonObject): object {
+function upgradeAttempt({ story, shrunkDir, ...attempt }: JsonObject, trials: number): object {
   const all = readItems(attempt["violations"]).map(readFields).map(upgradeViolation);
   const violations = uniqBy(all, ({ signature }) => signature);
 
-  // Format 1 has no defects. It has the story of the first violation, and the others only in `details`.
+  // Format 1 has no defects, and its search ended with the first trial that failed. It has the story of the
+  // first violation, and the others only in `details`.
   const toDefect = (violation: JsonObject, place: number): JsonObject => ({
     name: violation["signature"]!,
     title: violation["title"]!,
     count: 1,
-    trials: 0,
+    trials,
     story:
       place === 0 ? story! : readTexts(violation["steps"]).map((step, i) => `${i + 1}. ${step}`),
     dir: (place === 0 ? shrunkDir : undefined) ?? violation["dir"] ?? null,
