@@ -166,6 +166,8 @@ test.each([
   [{ mayExit: { codes: [3], log: "fenced" } }, false],
   [{ mayExit: { codes: [2], log: "other" } }, false],
   [{ mayExit: { codes: [3] }, restart: true }, false],
+  [{ restart: true }, false],
+  [{ mayExit: {}, restart: true }, true],
 ])(
   "whether the definition %j allows a node to log that it is fenced and exit with code 2: %s",
   async (rule, may) => {

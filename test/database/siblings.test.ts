@@ -133,3 +133,18 @@ test.each([
 ])("without a context, %s becomes %s", (path, expected) => {
   expect(removeContext({ path })).toEqual({ path: expected });
 });
+
+test("a delete reads its key first, and sends that context", async () => {
+  const remove = { path: "/{key}", headers: { "X-Vclock": "{context}" } };
+  const requests: string[] = [];
+  const at = serveInMemory(({ method, headers }) => {
+    requests.push([method, headers["x-vclock"]].join(" ").trim());
+    return method === "GET" ? [200, { values: [1] }, { "x-vclock": "a85h" }] : [204];
+  }, "n1");
+  const read = { path: "/{key}", ...LISTED, context: "X-Vclock" };
+  const http = { read, write: { path: "/{key}" }, delete: remove };
+
+  const client = createTemplateClient(findTemplates({ http })!, at, {});
+  await client.delete!("k", { signal: new AbortController().signal });
+  expect(requests).toEqual(["GET", "DELETE a85h"]);
+});

@@ -20,6 +20,7 @@ const TEST_FILES = [
   "checker/run/rules",
   "checker/run/proofs",
   "checker/run/evidence",
+  "checker/run/excuses",
   "checker/run/convergence",
   "checker/run/replicas",
   "checker/run/comparisons",
@@ -35,7 +36,8 @@ const TEST_FILES = [
 
 const GATE_TESTS = [
   "gate/test-result",
-  "gate/evidence",
+  "record/weigh",
+  "search/evidence",
   "gate/conclusion",
   "gate/policy",
   "gate/with-reruns",
@@ -59,7 +61,8 @@ const NEAREST_TESTS = {
   "src/gate/": GATE_TESTS,
   "src/sweep/": SWEEP_TESTS,
   "src/rerun/": RERUN_TESTS,
-  "src/search/policy.ts": [...GATE_TESTS, ...SWEEP_TESTS, "rerun/reruns"],
+  "src/record/": [...GATE_TESTS, ...SWEEP_TESTS, "rerun/reruns"],
+  "src/search/": [...GATE_TESTS, ...SWEEP_TESTS, "rerun/reruns"],
   "src/diagnosis/signature.ts": ["diagnosis/signature", "rerun/reruns"],
   "src/run/serving.ts": [
     "run/serving",

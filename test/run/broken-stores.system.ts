@@ -157,7 +157,7 @@ describe.concurrent("if clients use only one node", () => {
 describe.concurrent("a node that stops itself when it has no quorum", () => {
   const env = { DEFECT: "panics-without-quorum" };
 
-  test.each(["mayExit: { codes: [2], log: out of range }", "restart: true"])(
+  test.each(["mayExit: { codes: [2], log: out of range }", "mayExit: {}\n  restart: true"])(
     "passes with %s",
     async (definition) => {
       const { exitCode, output, verdict } = await runTest(ISOLATE, env, definition);
@@ -165,18 +165,17 @@ describe.concurrent("a node that stops itself when it has no quorum", () => {
       expect(verdict).toMatch(
         /exited by itself \(exit code 2\) at [\d.]+ s, which is no failure: its definition/,
       );
-      expect(output).toContain("which is no failure");
+      expect(output).toMatch(/excused +\d+ exits?, because the definition lists it under mayExit/);
     },
   );
 
-  test("fails if its definition allows other exits only", async () => {
-    const { exitCode, output } = await runTest(
-      ISOLATE,
-      env,
-      "mayExit: { codes: [3] }\n  restart: true",
-    );
-    expect(exitCode, output).toBe(1);
-  });
+  test.each(["restart: true", "mayExit: { codes: [3] }\n  restart: true"])(
+    "fails with %s",
+    async (definition) => {
+      const { exitCode, output } = await runTest(ISOLATE, env, definition);
+      expect(exitCode, output).toBe(1);
+    },
+  );
 });
 
 /** Runs one trial or mix of a store with a fixed leader that its definition does not name. */
