@@ -18,6 +18,8 @@ export interface EarlyCheckOptions {
   readonly judging: JudgeOptions;
   /** Called at most once. */
   readonly onViolation: (verdict: CheckResult) => void;
+  /** Whether a defect with this signature is to be passed over. */
+  readonly isAccepted: (signature: string) => boolean;
   /** The signature of a defect. The checks go on after other violations until this one has shown. */
   readonly sought?: string;
   /** Called at most once, when it has. */
@@ -35,6 +37,7 @@ export function createEarlyCheck({
   history,
   judging,
   onViolation,
+  isAccepted,
   sought,
   onSought,
 }: EarlyCheckOptions): (growth: number, isSettled: boolean) => boolean {
@@ -50,11 +53,13 @@ export function createEarlyCheck({
 
     const early = judgeBeginning(soFar, judging, isSettled);
     const [violation] = early.proven;
-    if (violation !== undefined && !isFound) {
+    const signatures = listProvenSignatures(soFar, early);
+    const isOld = signatures.length > 0 && signatures.every(isAccepted);
+    if (violation !== undefined && !isFound && !isOld) {
       isFound = true;
       onViolation(violation);
     }
-    if (isSeeking && listProvenSignatures(soFar, early).includes(sought!)) {
+    if (isSeeking && signatures.includes(sought!)) {
       isSeeking = false;
       onSought();
     }

@@ -3,6 +3,7 @@
  * checked), the details of each test that did not pass, and notes on the whole suite.
  */
 
+import { describeKnown, formatKnownBlock } from "../diagnosis/defects.js";
 import { join, relative } from "node:path";
 import { addTo } from "../../checker/base/lists.js";
 import { wrap } from "../../checker/base/text.js";
@@ -36,6 +37,11 @@ import { paint, type Style } from "./verdict-text.js";
 const MARKS = { pass: "valid", fail: "invalid", unknown: "unknown" } as const;
 const WORDS = { pass: "pass", fail: "FAIL", unknown: "UNKNOWN" } as const;
 
+const ACCEPT = "To fail only for other defects, put this into the suite.";
+const HIDES_ALL = "An entry without a trigger hides every failure of that name.";
+const ANY_DEFECT =
+  "This test passes with any defect, and stops at the first. To accept only this one and search on, list it under known in place of expected.";
+
 /**
  * Formats the last attempt of a test. A failure gets its story, and a pass its answers with what they
  * rest on. With `isVerbose`, either gets all its findings, trials and situations.
@@ -54,10 +60,13 @@ export function formatTestResult(result: TestResult, style: Style, isVerbose = f
   const isViolation = outcome === "fail" && verdict === "invalid";
   const isLogShown = !isVerbose && attempt.violations.some(quotesLog);
   const isUnmeasured = defects.some(({ baseline, rerun }) => !baseline && rerun !== null);
+  const known = outline?.known ?? [];
+  const isAnyDefect = result.expected === "invalid" && outcome === "pass" && verdict === "invalid";
   const remarks = [
+    ...field("known", ...known.map(describeKnown)),
     ...field("logs", ...(isLogShown ? [] : listLogged(attempts))),
     ...formatExcuses(listExcuses(attempts), style),
-    ...field("note", ...(outline?.notes ?? [])),
+    ...field("note", ...(outline?.notes ?? []), isAnyDefect ? ANY_DEFECT : ""),
   ];
   const nextStep = field(
     "what now",
@@ -68,7 +77,12 @@ export function formatTestResult(result: TestResult, style: Style, isVerbose = f
   const heading = `${mark} ${escapeInvisible(headline)}`;
   if (isViolation && !isVerbose && outline && defects.length > 0) {
     const answers = indent(wrap(formatAnswers(outline.scorecard), style.columns - 2));
-    return [heading, ...formatDefects(defects, [...answers, ...remarks, ...nextStep])].join("\n");
+    const accepting = [
+      ...field("to accept", defects.every(({ trigger }) => trigger) ? ACCEPT : `${ACCEPT} ${HIDES_ALL}`),
+      ...formatKnownBlock(known, defects).map((line) => `             ${escapeInvisible(line)}`),
+    ];
+    const shared = [...answers, ...remarks, ...(result.expected === "valid" ? accepting : []), ...nextStep];
+    return [heading, ...formatDefects(defects, shared)].join("\n");
   }
 
   const reached = (verdict !== "invalid" && outline?.reached) || null;

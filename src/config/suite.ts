@@ -2,6 +2,8 @@
  * A suite is a list of tests with shared defaults. All its problems are reported with their lines.
  */
 
+import { type KnownDefect, listPossibleTraits } from "../core/traits.js";
+import { isSignature } from "../diagnosis/signature.js";
 import { basename, dirname, extname, resolve } from "node:path";
 import { omit } from "es-toolkit";
 import * as z from "zod";
@@ -46,6 +48,20 @@ const expectField = z
   .union([z.string(), z.array(z.string())], "expected one expectation or a list of them")
   .optional();
 
+const knownField = z
+  .array(
+    z.strictObject({
+      /** Its name, as a failed test prints it, such as lost-writes. */
+      defect: z.string().refine(isSignature, "expected the name of a defect, as a failed test prints it"),
+      /** The trait without which a failure of that name is a new defect, such as restart. Default: none is new. */
+      trigger: z.string().optional(),
+      /** For people, such as the address of its issue. */
+      note: z.union([z.string(), z.number().transform(String)]).optional(),
+    }),
+  )
+  .readonly()
+  .optional();
+
 const testFields = {
   name: z.string().min(1),
   database: SHARED_FIELDS.database,
@@ -55,7 +71,9 @@ const testFields = {
   retries: SHARED_FIELDS.retries,
   run: SHARED_FIELDS.run,
   expect: expectField,
-  /** "invalid": the test passes when a check fails or a limit is missed. Default: valid. */
+  /** The defects that do not fail this test, besides those of the suite. */
+  known: knownField,
+  /** "invalid": the test is meant to fail, and passes with any defect. Default: valid. */
   expected: z.enum(["valid", "invalid"]).optional(),
   /** How often `kvtest ci` runs it unless it fails, for a defect that does not show every time. Default: 1. */
   runs: z.int().min(1).max(1000).optional(),
@@ -77,6 +95,8 @@ export interface TestDefinition extends Omit<Parsed<typeof testFields>, "run" | 
 const suiteFields = {
   ...SHARED_FIELDS,
   expect: expectField,
+  /** The defects that fail no test. A failed test prints this list. */
+  known: knownField,
   /** If true, a test that needs Linux may run in a container on macOS and Windows. Default: ask. */
   container: z.boolean().optional(),
   tests: z.array(z.strictObject(testFields)).min(1, "expected at least one test").optional(),
@@ -114,6 +134,8 @@ export interface SuiteTest {
   /** The expected checks and limits of the test. */
   readonly expect: readonly string[];
   readonly expected: "valid" | "invalid";
+  /** The defects that do not fail it. A test that is meant to fail has none. */
+  readonly known: readonly KnownDefect[];
   readonly unknown: UnknownPolicy;
   readonly retries: number;
   readonly runs: number;
@@ -150,7 +172,7 @@ export async function loadSuite(
   flags: GivenOptions = {},
 ): Promise<Suite> {
   const { file, tests, problems, report } = await readSuite(given);
-  const planned = tests.flatMap(({ loaded, ...test }, i): SuiteTest | [] => {
+  const planned = tests.flatMap(({ loaded, known, ...test }, i): SuiteTest | [] => {
     if (loaded === null) return [];
 
     const plan = resolveTest(withOptions(loaded, flags), (seed + i * SEEDS_APART) % 2 ** 32);
@@ -158,14 +180,21 @@ export async function loadSuite(
       for (const problem of plan.problems) report(["tests", i, "run"], problem);
       return [];
     }
+
+    const traits = listPossibleTraits(plan.value.database.support.faults.actions);
+    for (const { entry, path } of known) {
+      if (entry.trigger === undefined || traits.includes(entry.trigger)) continue;
+      report([...path, "trigger"], `expected one of ${traits.join(", ")}`);
+    }
     return {
       ...test,
+      known: test.expected === "valid" ? known.map(({ entry }) => entry) : [],
       resolved: plan.value,
       expect: test.expect ?? plan.value.test.expectedChecks,
       isSeeded: plan.value.loaded.options["seed"] !== undefined,
     };
   });
-  if (problems.length > 0) throw new UsageError(`invalid suite ${file}:`, problems);
+  if (problems.length > 0) throw new UsageError(`invalid suite ${file}:`, [...new Set(problems)]);
   return { file, tests: planned.flatMap((test) => addLoadTest(test, file)) };
 }
 
@@ -330,8 +359,14 @@ async function readSuite(given = ".") {
       origin: { database: file, cwd: ".", test: i },
       scheduleFolder: cwd,
     };
+    if (expected === "invalid" && test.known !== undefined) {
+      report(["tests", i, "known"], 'has no effect with "expected: invalid", which accepts any defect');
+    }
+    const locate = (entries: readonly KnownDefect[] | undefined, path: Path) =>
+      (entries ?? []).map((entry, place) => ({ entry, path: [...path, "known", place] }));
     tests.push({
       name,
+      known: [...locate(suite.known, []), ...locate(test.known, ["tests", i])],
       loaded,
       expect,
       expected,

@@ -453,6 +453,8 @@ export interface TrialReport {
   readonly services?: readonly ServiceWithout[];
   /** Of a trial that was written down: the situations that it went through, or that are ruled out. */
   readonly situations?: readonly string[];
+  /** The traits of this trial and of the earlier ones of its cluster, whose harm may show only now. */
+  readonly traits?: readonly string[];
   readonly end: TrialEnd;
   /** Whether the cluster takes no further trial, because it is broken or has done what it can. */
   readonly isLast: boolean;
@@ -467,6 +469,8 @@ export interface PickedTrial {
   readonly failover?: Failover;
   /** For so long the search goes on whatever this cluster does. */
   readonly leftMs?: number;
+  /** The signatures of the defects after which the cluster goes on. Default: none. */
+  readonly accepted?: readonly string[];
 }
 
 /**

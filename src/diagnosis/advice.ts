@@ -17,6 +17,8 @@ export const ADVICE = {
     "Correct what the error above names. kvtest doctor tries to start the database and to use it.",
   "one-cluster-did-not-work":
     "The same definition works on other clusters, so look for a race in the store or the client. The folder of each cluster has the logs of its nodes.",
+  "a-known-defect-was-in-the-way":
+    "Give the known defect its trigger, so that the search goes around it, or leave out the fault that it needs.",
   "the-run-was-interrupted": "Run it again, and let it finish.",
   "the-run-did-not-finish":
     "Look for the cause in the errors and the logs of the report. If faults kept the database down, end them sooner. If it is slow, raise --time-limit, --timeout or --recovery-timeout.",

@@ -1,8 +1,9 @@
 /**
- * Defects: the failures of a store that have one signature. The terminal, the pages, `--json` and the
+ * Defects: the failures of a store that have one signature and one trigger. The terminal, the pages, `--json` and the
  * library all show the same list of them. Pure.
  */
 
+import { describeTrait, type KnownDefect } from "../core/traits.js";
 import { uniqBy } from "es-toolkit";
 import { formatCount, formatNumber } from "../../checker/base/text.js";
 import { quoteArgument } from "../core/quote-argument.js";
@@ -13,7 +14,7 @@ import { formatStory, type StoryText, tellStory } from "./story-text.js";
 import { countTabulated } from "./trial-table.js";
 import type { Diagnosis, IllustratedViolation, Violation } from "./violations.js";
 
-/** The failures of a store that have one signature. One bug may show as several defects. */
+/** The failures of a store that have one signature and one trigger. One bug may show as several defects. */
 export interface Defect {
   /** Its signature, such as `lost-writes`, `wrong-answers`, `hang` or `crash-3fa2c1`. */
   readonly name: string;
@@ -23,6 +24,10 @@ export interface Defect {
   readonly count: number;
   /** The number of all trials, or 0 if it showed only in clusters that had none. Neither this nor `count` includes reruns. */
   readonly trials: number;
+  /** What its failures have in common. Absent unless a search has found that. */
+  readonly trigger?: Trigger;
+  /** The triggers of the other defects with its name, none of which its failures had. */
+  readonly without?: readonly string[];
   /** Its shortest story, as lines for people. */
   readonly story: readonly string[];
   /** The same story, as data. */
@@ -35,6 +40,30 @@ export interface Defect {
   readonly rerun: RerunCommand | null;
   /** How often reruns have shown it, or null if that has not been measured. */
   readonly baseline: Baseline | null;
+}
+
+/** In how many of some trials a defect has shown. */
+export interface TrialCount {
+  /** The number of those in which it has. */
+  readonly count: number;
+  /** The number of all of them. */
+  readonly trials: number;
+}
+
+/** A trait with which a defect has shown far more often than without. It was counted, and need not be the cause. */
+export interface Trigger {
+  /** Such as `restart`, `competing-clients` or the name of an action. */
+  readonly trait: string;
+  /** The trials on clusters that had had the trait. */
+  readonly with: TrialCount;
+  /** The other trials. Neither count has those with the traits in `without` of the defect. */
+  readonly without: TrialCount;
+}
+
+/** A defect that the suite accepts, and in how many of the trials that had its trigger it has shown. */
+export interface KnownResult extends KnownDefect, TrialCount {
+  /** The run directory of one of its failures, or null if it has not shown or none was kept. */
+  readonly dir: string | null;
 }
 
 /** How often a defect shows before a change, and what it takes to confirm its fix. */
@@ -61,6 +90,8 @@ export interface Failure {
   /** The ids of the faults in those steps of its story that have a part of the proof, or else of the last. */
   readonly proofFaults: readonly string[];
   readonly text: StoryText;
+  /** What its cluster had gone through by then, if a suite has run it. */
+  readonly traits?: readonly string[];
 }
 
 export function summarizeFailure(found: IllustratedViolation): Failure {
@@ -115,7 +146,7 @@ export function listDefects(run: DiagnosedRun, columns?: number): readonly Defec
 }
 
 /** All that is known about a defect. */
-interface DefectFacts extends Pick<Defect, "name" | "title" | "text" | "dir" | "count" | "trials"> {
+interface DefectFacts extends Pick<Defect, "name" | "title" | "text" | "dir" | "count" | "trials" | "trigger" | "without"> {
   /** The run whose trials its line repeats. */
   readonly run: Pick<RunConfig, "command" | "rerun">;
   /** Its position among the defects of that run. */
@@ -149,15 +180,49 @@ function formatRerun({ start, like }: RerunCommand, forMs: number): string {
 export const labelDefect = (place: number): string =>
   place < 26 ? String.fromCodePoint("A".codePointAt(0)! + place) : String(place + 1);
 
-/** Such as `lost-writes, in 7 of 61 trials`. */
-export function describeCount({
-  name,
-  count,
-  trials,
-}: Pick<Defect, "name" | "count" | "trials">): string {
+const describeShare = ({ count, trials }: TrialCount): string =>
+  `${formatNumber(count)} of ${formatCount(trials, "trial")}`;
+
+/** Such as `lost-writes, in 7 of 61 trials`, or `lost-writes, in 7 of 9 trials with a restart, and 0 of 52 without`. */
+export function describeCount(
+  defect: Pick<Defect, "name" | "count" | "trials" | "trigger" | "without">,
+): string {
+  const { name, count, trials, trigger, without = [] } = defect;
+  const lacking = without.map(describeTrait).join(" or ");
+  if (trigger !== undefined) {
+    const others = `${formatNumber(trigger.without.count)} of ${formatNumber(trigger.without.trials)}`;
+    return `${name}, in ${describeShare(trigger.with)} with ${describeTrait(trigger.trait)}, and ${others} without${lacking && `, none with ${lacking}`}`;
+  }
   if (count === 0) return `${name}, only in reruns`;
   if (trials < count) return `${name}, outside of the trials`;
-  return `${name}, in ${formatNumber(count)} of ${formatCount(trials, "trial")}`;
+  return `${name}, in ${describeShare(defect)}${lacking && ` without ${lacking}`}`;
+}
+
+const describeWith = (trigger: string | undefined): string =>
+  trigger === undefined ? "" : ` with ${describeTrait(trigger)}`;
+
+/** Tells a defect from the others with its signature, as in `lost-writes with a restart`. */
+export const nameDefect = (name: string, trigger: string | undefined): string => name + describeWith(trigger);
+
+/** Such as `lost-writes, in 11 of 14 trials with a restart (issue 12)`. */
+export function describeKnown(known: KnownResult): string {
+  const { defect, trigger, note, count, trials } = known;
+  const remark = note === undefined ? "" : ` (${note})`;
+  if (trials < count) return `${nameDefect(defect, trigger)}, outside of the trials${remark}`;
+  if (trials === 0) return `${defect}${remark} could not show, because there was no trial${describeWith(trigger)}`;
+
+  const counted = `${defect}, in ${describeShare(known)}${describeWith(trigger)}${remark}`;
+  return count > 0 ? counted : `${counted}. If it is fixed, remove it from known`;
+}
+
+/** The lines of YAML that accept the defects of a failed test, after those that it accepts already. */
+export function formatKnownBlock(known: readonly KnownDefect[], defects: readonly Defect[]): readonly string[] {
+  const added = defects.map(({ name, trigger }): KnownDefect => ({ defect: name, trigger: trigger?.trait }));
+  const entries = [...known, ...added].map(({ defect, trigger, note }) => {
+    const fields = Object.entries({ defect, trigger, note: note && JSON.stringify(note) });
+    return `  - { ${fields.flatMap(([name, value]) => (value ? `${name}: ${value}` : [])).join(", ")} }`;
+  });
+  return ["known:", ...entries];
 }
 
 /** Such as `It shows in 9 of 20 reruns. 31 passes will confirm a fix, in about 25 s.` */

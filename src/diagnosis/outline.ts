@@ -2,6 +2,7 @@
  * The few facts about a verdict that `run`, `check` and `ci` print. The report has all the others.
  */
 
+import type { KnownResult } from "./defects.js";
 import { sortBy, uniqBy } from "es-toolkit";
 import { countEach } from "../../checker/base/lists.js";
 import { formatList, formatNumber } from "../../checker/base/text.js";
@@ -52,6 +53,8 @@ export interface Outline {
   readonly notes?: readonly string[];
   /** What was seen and did not count, whatever the verdict is. Absent if there is nothing. */
   readonly excuses?: readonly Excuse[];
+  /** The defects that the suite accepts, whether or not they have shown. Absent if it lists none. */
+  readonly known?: readonly KnownResult[];
   /** The situations that the database went through, or null if there were no faults. */
   readonly reached: Reached | null;
   /** For a search that passed: the number of its walks, and which defects they could well have missed. */

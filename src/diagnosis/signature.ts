@@ -41,6 +41,12 @@ export const MISSED_LIMIT = "missed-limit";
 /** Matches every signature. None can be a path. */
 export const SIGNATURE_FORM = /^[a-z]+(-[a-z\d]+)*$/;
 
+/** Whether a failure can have this signature. */
+export function isSignature(name: string): boolean {
+  const stem = name.replace(/^(crash|logged-failure)-[\da-f]{6}$/, "$1");
+  return [...SIGNATURES.values(), MISSED_LIMIT].includes(stem);
+}
+
 /**
  * The signature of a symptom, which is also the short name of its defect, such as "lost-writes". That
  * of a crash ends with a digest of its error line, as in "crash-3fa2c1".

@@ -133,7 +133,7 @@ async function varySettings(settings: readonly Setting[], fixed: Setting, seed: 
     const resolved = gate?.ok && expectsSomething(gate.value.test) ? gate.value : first;
 
     const name = settings.length > 1 ? formatSetting(hideInOptions(own)) : "campaign";
-    const policy = { expected: "valid", unknown: "fail", retries: 0, runs: 1 } as const;
+    const policy = { expected: "valid", unknown: "fail", retries: 0, runs: 1, known: [] } as const;
     const expect = resolved.test.expectedChecks;
     return { test: { ...policy, name, resolved, expect, isSeeded: false, line: null }, vary };
   });

@@ -1,5 +1,10 @@
 /** Tells the records of a search as one run. They may be those of one process, or of many parts. */
 
+import type { KnownDefect } from "../core/traits.js";
+import { acceptKnown } from "../record/known.js";
+import { groupFailures } from "../record/triggers.js";
+import { addKnownDefects } from "./known-defects.js";
+import { keepSettled, listTrialRecords, listClusterRecords, listEndedClusters, type SearchRecord } from "../record/records.js";
 import { partition } from "es-toolkit";
 import { formatCount } from "../../checker/base/text.js";
 import type { Remark } from "../../checker/run/run-record.js";
@@ -7,14 +12,7 @@ import type { Validity } from "../../checker/verdict.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import { UNCOUNTED_MESSAGES } from "../core/trial.js";
 import type { ClusterRecord } from "../record/cluster.js";
-import { listClusterRecords, listEndedClusters, type SearchRecord } from "../record/records.js";
-import {
-  type JoinedClusters,
-  joinClusters,
-  joinReasons,
-  type RerunResults,
-  sumExcuses,
-} from "../record/summary.js";
+import { type JoinedClusters, joinClusters, joinReasons, type RerunResults, sumExcuses } from "../record/summary.js";
 import { isOfReruns } from "../rerun/policy.js";
 import { judgeSearch, type SearchShare, type SearchVerdict } from "../search/evidence.js";
 import { findUntestedPromise } from "../search/shares.js";
@@ -25,6 +23,8 @@ export interface SearchScope {
   readonly shares: readonly SearchShare[];
   /** What even a pass does not cover. */
   readonly untested: readonly Remark[];
+  /** The defects that the suite accepts. Default: none. */
+  readonly known?: readonly KnownDefect[];
   /** Set if the search cannot pass, because it lacks a fault that the definition names. */
   readonly untestedPromise?: SearchVerdict["missing"];
 }
@@ -58,10 +58,14 @@ export function describeScope(
   };
 }
 
+/** @param records those of the search, without reruns */
+export const judgeScope = ({ shares, known }: SearchScope, records: readonly SearchRecord[]): SearchVerdict =>
+  judgeSearch(shares, records, acceptKnown(known));
+
 /** Whether one of the clusters on which the verdict rests has run, so that there is something to tell. */
 export function canConclude(scope: SearchScope, all: readonly SearchRecord[]): boolean {
   const records = all.filter((record) => !isOfReruns(record));
-  return listDeciding(judgeSearch(scope.shares, records), records).some(({ summary }) => summary);
+  return listDeciding(judgeScope(scope, records), records).some(({ summary }) => summary);
 }
 
 /**
@@ -76,7 +80,14 @@ export function concludeSearch(
   baselines: RerunResults["baselines"],
 ): Conclusion {
   const [ofReruns, records] = partition(all, isOfReruns);
-  const verdict = judgeSearch(scope.shares, records);
+  const reruns = { clusters: listClusterRecords(ofReruns), baselines };
+  const failed = listClusterRecords(records).flatMap(({ status, summary }) => (status === "invalid" && summary) || []);
+  const trials = listTrialRecords(keepSettled(records));
+  return addKnownDefects(joinSearch(scope, records, reruns), scope.known ?? [], failed, trials);
+}
+
+function joinSearch(scope: SearchScope, records: readonly SearchRecord[], reruns: RerunResults): Conclusion {
+  const verdict = judgeScope(scope, records);
   const clusters = listClustersInOrder(records);
   const deciding = listDeciding(verdict, records);
   const because = joinReasons(deciding);
@@ -85,10 +96,8 @@ export function concludeSearch(
     throw new Error(because || (latest?.because ?? verdict.missing?.because));
   }
 
-  const asOneRun = joinClusters(clusters, deciding, {
-    clusters: listClusterRecords(ofReruns),
-    baselines,
-  });
+  const { known } = scope;
+  const asOneRun = joinClusters(clusters, deciding, { reruns, known, groups: groupFailures(keepSettled(records), known) });
   const replaced = clusters.filter((one) => !deciding.includes(one) && one !== verdict.suspect);
   const notes = [...describeUndecided(replaced), ...(asOneRun.outline.notes ?? [])];
   const joined = {
@@ -97,15 +106,12 @@ export function concludeSearch(
   };
   const missing = verdict.status === "valid" ? scope.untestedPromise : verdict.missing;
   if (missing !== undefined) {
-    const { nextStep, because: reason } = missing;
-    const outline = { ...joined.outline, title: "neither passed nor failed", reason, nextStep };
-    const unknown = { status: "unknown", verdict: "unknown", because: reason } as const;
     // The reply of an action that has never succeeded says what to correct.
     const failed = clusters.flatMap(({ summary }) =>
       Object.entries(summary?.outline.failedReplies ?? {}),
     );
-    const replies = { ...Object.fromEntries(failed), ...outline.replies };
-    return { ...joined, ...unknown, outline: { ...outline, replies, untested: [] } };
+    const replies = { ...Object.fromEntries(failed), ...joined.outline.replies };
+    return leaveUnknown({ ...joined, outline: { ...joined.outline, replies } }, missing);
   }
 
   const remarks = verdict.status === "valid" ? [...scope.untested, ...verdict.untested] : [];
@@ -117,6 +123,17 @@ export function concludeSearch(
   const outline = { ...joined.outline, untested, strength };
   return { ...joined, status: verdict.status, because, outline };
 }
+
+export const leaveUnknown = (
+  joined: JoinedClusters,
+  { because, nextStep }: NonNullable<SearchVerdict["missing"]>,
+): Conclusion => ({
+  ...joined,
+  status: "unknown",
+  verdict: "unknown",
+  because,
+  outline: { ...joined.outline, title: "neither passed nor failed", reason: because, nextStep, untested: [] },
+});
 
 /** Says how many of these clusters have no verdict, and why. Drawn tests are listed as not tested, and failed starts as excused. */
 function describeUndecided(clusters: readonly ClusterRecord[]): readonly string[] {

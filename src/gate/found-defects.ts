@@ -1,5 +1,10 @@
 /** Follows the records of a gate, and prepares and saves the reruns of each defect that they show. */
 
+import { groupBy } from "es-toolkit";
+import type { KnownDefect } from "../core/traits.js";
+import { findKnown } from "../record/known.js";
+import { groupFailures, listSightings } from "../record/triggers.js";
+import { isOfReruns, describeDefect, type RerunPlan } from "../rerun/policy.js";
 import { readRecordedTest, restoreRecorded } from "../config/recorded.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import { requireValue } from "../core/usage-error.js";
@@ -7,22 +12,23 @@ import { MISSED_LIMIT } from "../diagnosis/signature.js";
 import { describeRunError } from "../harness/worker.js";
 import type { RunSummary } from "../record/cluster.js";
 import { listClusterRecords, type SearchRecord } from "../record/records.js";
-import type { SavedBaseline } from "../record/summary.js";
+import { locateFailure, type RerunResults } from "../record/summary.js";
 import { findBaseline } from "../rerun/baseline.js";
 import { describeMeasured } from "../rerun/confirm.js";
 import { openRerunFile, type RerunFile, type RerunFileOptions } from "../rerun/log-file.js";
-import { describeDefect, type RerunPlan } from "../rerun/policy.js";
 import { createTarget } from "../rerun/target.js";
 import type { ClusterState } from "../search/policy.js";
 
 interface Options extends Pick<RerunFileOptions, "out" | "searchId" | "forMs" | "warning"> {
   /** The test of the gate, which has the code of the store. */
   readonly resolved: ResolvedTest;
+  /** These get no reruns. */
+  readonly known: readonly KnownDefect[];
 }
 
 export class FoundDefects {
   readonly #options: Options;
-  /** By signature. A defect that cannot be rerun has null. */
+  /** By `locateFailure`. A failure that cannot be rerun has null. */
   readonly #files = new Map<string, RerunFile | null>();
 
   constructor(options: Options) {
@@ -35,26 +41,29 @@ export class FoundDefects {
 
   /** The reruns of a defect belong to the first run with trials that has shown it. */
   update(records: readonly SearchRecord[], clusters: readonly ClusterState[]): void {
-    for (const { summary } of listClusterRecords(records)) {
-      if (summary?.rerun === undefined) continue;
+    const { known } = this.#options;
+    const groups = groupFailures(records.filter((record) => !isOfReruns(record)), known);
+    const reruns = listClusterRecords(records.filter(isOfReruns)).flatMap(({ summary }) => summary ?? []);
+    const further = listSightings(reruns).filter(({ failure }) => !findKnown(known, failure));
+    const bySignature = groupBy(further, ({ failure }) => failure.violation.signature);
+    for (const { signature } of groups) delete bySignature[signature];
 
-      for (const { violation } of summary.findings) {
-        const { signature } = violation;
-        if (this.#files.has(signature) || signature === MISSED_LIMIT) continue;
-        this.#files.set(signature, this.#open(summary, signature));
-      }
+    for (const sightings of [...groups.map((group) => group.sightings), ...Object.values(bySignature)]) {
+      const { signature } = sightings[0]!.failure.violation;
+      const runs = sightings.map(({ run }) => run).filter(({ rerun, dir }) => rerun && dir !== null);
+      const [first] = runs;
+      const isOpen = runs.some(({ dir }) => this.#files.has(locateFailure(dir, signature)));
+      if (first === undefined || isOpen || signature === MISSED_LIMIT) continue;
+      this.#files.set(locateFailure(first.dir, signature), this.#open(first, signature));
     }
     for (const file of this.#files.values()) file?.save(records, clusters);
   }
 
-  /** The baseline of each defect that has reruns, by its signature. */
-  listBaselines(records: readonly SearchRecord[]): ReadonlyMap<string, SavedBaseline> {
-    const files = [...this.#files.values()].filter((file) => file !== null);
-    const entries = files.map(({ runDir, plan }) => {
+  listBaselines(records: readonly SearchRecord[]): RerunResults["baselines"] {
+    const entries = this.listPlans().map((plan) => {
       const { shape, log } = describeDefect(plan, records, []);
       const measured = findBaseline(shape, log);
-      const baseline = measured && describeMeasured(shape, log, measured);
-      return [shape.signature, { dir: runDir, baseline }] as const;
+      return [plan.repeats!, measured && describeMeasured(shape, log, measured)] as const;
     });
     return new Map(entries);
   }
@@ -72,7 +81,7 @@ export class FoundDefects {
 
       const restored = restoreRecorded(resolved.loaded, recorded);
       const target = createTarget(requireValue(restored, "cannot repeat the run:"), run, signature);
-      return openRerunFile({ ...this.#options, dir, target });
+      return openRerunFile({ ...this.#options, dir, target, repeats: locateFailure(dir, signature) });
     } catch (error) {
       warning(`${signature} gets no reruns: ${describeRunError(error)}`);
       return null;

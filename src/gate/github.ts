@@ -1,12 +1,12 @@
 /** Formats the results of a suite for GitHub Actions: as annotations, and as a job summary. */
 
 import type { SuiteTest } from "../config/suite.js";
-import { listNotices } from "./notices.js";
+import { listKnownNotices, listNotices, type Notice } from "./notices.js";
 import type { TestResult } from "./test-result.js";
 
 /**
- * Returns workflow commands, one per line: an error for each notice of a test that did not pass, and a
- * warning for each flaky test.
+ * Returns workflow commands, one per line: an error for each notice of a test that did not pass, a
+ * warning for each flaky test, and a notice for each known defect that has shown.
  */
 export function formatAnnotations(
   results: readonly TestResult[],
@@ -23,9 +23,10 @@ export function formatAnnotations(
       const heading = `flaky: passed at attempt ${attempts.length}; before:`;
       return annotate("warning", name, [heading, ...before]);
     }
-    return listNotices(attempts.at(-1)!).map(({ defect, lines }) =>
-      annotate("error", defect === null ? name : `${name}: ${defect}`, lines),
-    );
+    const annotateAll = (level: string, notices: readonly Notice[]): readonly string[] =>
+      notices.map(({ defect, lines }) => annotate(level, defect === null ? name : `${name}: ${defect}`, lines));
+    const last = attempts.at(-1)!;
+    return [...annotateAll("error", listNotices(last)), ...annotateAll("notice", listKnownNotices(last))];
   });
 }
 

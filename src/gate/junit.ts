@@ -2,12 +2,13 @@
 
 import { sumBy } from "es-toolkit";
 import { type Html, html as xml } from "../report/chart/html.js";
-import { listNotices, type Notice } from "./notices.js";
+import { listKnownNotices, listNotices, type Notice } from "./notices.js";
 import { type Attempt, listLogged, type TestResult } from "./test-result.js";
 
 /**
  * Most servers show only one failure of a test case, so a test with several defects gets a case for each.
  * Earlier attempts are written as `flakyFailure` or `rerunFailure`, like Maven Surefire does.
+ * A known defect that has shown is a skipped case.
  * `skipped` has the names of the tests or trials that did not run. `describe` gives the output of a test.
  */
 export function formatJunit(
@@ -17,15 +18,21 @@ export function formatJunit(
   skipped: readonly string[] = [],
 ): string {
   const ended = results.flatMap(listTestCases);
+  const unjudged = [
+    ...results.flatMap(({ name, attempts }) =>
+      listKnownNotices(attempts.at(-1)!).map(
+        ({ defect, title }) => xml`<testcase classname="${suite}" name="${name}: ${defect}"><skipped message="${title}"/></testcase>\n`,
+      ),
+    ),
+    ...skipped.map((name) => xml`<testcase classname="${suite}" name="${name}"><skipped/></testcase>\n`),
+  ];
   const count = (outcome: TestResult["outcome"]): number =>
     ended.filter(({ result }) => result.outcome === outcome).length;
   const seconds = formatSeconds(results.flatMap(({ attempts }) => attempts));
-  const counts = xml`tests="${ended.length + skipped.length}" failures="${count("fail")}" errors="${count("unknown")}" skipped="${skipped.length}" time="${seconds}"`;
+  const counts = xml`tests="${ended.length + unjudged.length}" failures="${count("fail")}" errors="${count("unknown")}" skipped="${unjudged.length}" time="${seconds}"`;
   const cases = [
     ...ended.map((one) => formatTestCase(suite, one, describe)),
-    ...skipped.map(
-      (name) => xml`<testcase classname="${suite}" name="${name}"><skipped/></testcase>\n`,
-    ),
+    ...unjudged,
   ];
   const { markup } = xml`<?xml version="1.0" encoding="UTF-8"?>
 <testsuites name="kvtest" ${counts}>

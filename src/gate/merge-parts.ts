@@ -1,5 +1,6 @@
 /** Joins the results that the parts of a suite, a campaign or reruns have written. It runs nothing. */
 
+import { hasOnlyKnown } from "../record/known.js";
 import { maxBy } from "es-toolkit";
 import { quoteArgument } from "../core/quote-argument.js";
 import { UsageError } from "../core/usage-error.js";
@@ -12,7 +13,7 @@ import {
   type SearchRecord,
 } from "../record/records.js";
 import type { ResultsFile, ResultsHeader } from "../record/results-file.js";
-import type { SavedBaseline } from "../record/summary.js";
+import { locateFailure, type RerunResults } from "../record/summary.js";
 import { canConclude, concludeSearch } from "./conclusion.js";
 import type { FinishedSuite } from "./page.js";
 import {
@@ -91,7 +92,7 @@ function mergeTest(
   const searches = files.flatMap((file) => file.searches.filter((one) => one.test === test.name));
   const records = joinSearches(searches.map(selectEvidence));
   const clusters = listClusterRecords(records);
-  const hasViolation = clusters.some(({ status }) => status === "invalid");
+  const hasViolation = clusters.some((one) => one.status === "invalid" && !hasOnlyKnown(searches[0]!.scope.known ?? [], one));
   if (clusters.length === 0 || (results.length === 0 && !hasViolation)) return results;
 
   const lastAttempts = results.map(({ attempts }) => attempts.at(-1)!);
@@ -121,13 +122,10 @@ function selectEvidence({ records, wasRetried }: RecordedSearch): readonly Searc
   return wasRetried ? failed : settled;
 }
 
-/** The baseline of each defect is that of the first part which has measured one. */
-function listBaselines(attempts: readonly Attempt[]): ReadonlyMap<string, SavedBaseline> {
-  const entries = attempts.flatMap(({ defects, violations }) =>
-    defects.flatMap(({ name, baseline }, i) => {
-      const { dir } = violations[i]!;
-      return baseline && dir ? [[name, { dir, baseline }] as const] : [];
-    }),
+/** The failures that the parts have told of, each with what its reruns have measured. */
+const listBaselines = (attempts: readonly Attempt[]): RerunResults["baselines"] =>
+  new Map(
+    attempts.flatMap(({ defects, violations }) =>
+      defects.map(({ name, baseline }, i) => [locateFailure(violations[i]!.dir, name), baseline] as const),
+    ),
   );
-  return new Map(entries.toReversed());
-}

@@ -3,10 +3,10 @@
  * message of `toBeValid` all show these notices. Pure.
  */
 
+import { describeKnown, nameDefect, type Defect, describeBaseline, describeCount } from "../diagnosis/defects.js";
 import { join, relative } from "node:path";
 import { wrap } from "../../checker/base/text.js";
 import { ADVICE } from "../diagnosis/advice.js";
-import { type Defect, describeBaseline, describeCount } from "../diagnosis/defects.js";
 import { capitalize, escapeInvisible, truncate } from "../diagnosis/format.js";
 import { PLAIN_COLUMNS } from "../diagnosis/story-text.js";
 import { RUN_FILES } from "../directory/files.js";
@@ -14,7 +14,7 @@ import type { Attempt } from "./test-result.js";
 
 /** One defect, or the reason why an attempt without a defect has not passed. */
 export interface Notice {
-  /** The signature of its defect, or null if it has none. */
+  /** The signature of its defect with its trigger, or null if it has none. */
   readonly defect: string | null;
   /** What has happened, in one short line. */
   readonly title: string;
@@ -34,6 +34,15 @@ export function listNotices(attempt: EndedAttempt): readonly Notice[] {
   return defects.length > 0 ? defects.map(describeDefect) : [describeReason(attempt)];
 }
 
+/** The known defects that have shown. They fail nothing. */
+export const listKnownNotices = ({ outline }: EndedAttempt): readonly Notice[] =>
+  (outline?.known ?? [])
+    .filter(({ count }) => count > 0)
+    .map((known) => {
+      const title = escapeInvisible(`Known: ${describeKnown(known)}`);
+      return { defect: `known ${nameDefect(known.defect, known.trigger)}`, title, lines: [title] };
+    });
+
 function describeDefect(defect: Defect): Notice {
   const { name, story, baseline, dir, command } = defect;
   const title = `${capitalize(defect.title)} (${describeCount(defect)})`;
@@ -45,7 +54,7 @@ function describeDefect(defect: Defect): Notice {
     ...(dir === null ? [] : [`report: ${relative(".", join(dir, RUN_FILES.report))}`]),
     `reproduce: ${command}`,
   ];
-  return { defect: name, title: escapeInvisible(title), lines: lines.map(escapeInvisible) };
+  return { defect: nameDefect(name, defect.trigger?.trait), title: escapeInvisible(title), lines: lines.map(escapeInvisible) };
 }
 
 function describeReason(attempt: EndedAttempt): Notice {

@@ -4,19 +4,15 @@
  * `search/next-job.ts` chooses the share that runs next, and `search/evidence.ts` says what the records prove.
  */
 
-import { listClusterRecords } from "../record/records.js";
+import { selectClusters, weighRecords } from "../record/weigh.js";
+import type { KnownDefect } from "../core/traits.js";
+import { acceptKnown } from "../record/known.js";
+import { groupFailures } from "../record/triggers.js";
+import { chooseJobAround } from "./go-around.js";
 import { isNeeded } from "../record/trial.js";
 import { listLacks, nameLack, waive } from "../search/evidence.js";
-import { chooseJob } from "../search/next-job.js";
 import { findOvertime } from "../search/overtime.js";
-import {
-  countProgress,
-  findTimeLeft,
-  listDefects,
-  type Policy,
-  type SearchProgress,
-  type SearchState,
-} from "../search/policy.js";
+import { countProgress, findTimeLeft, type Policy, type SearchProgress, type SearchState } from "../search/policy.js";
 import { createJob, describeShares, type SharePlan } from "../search/share-jobs.js";
 
 export interface GatePlan extends SharePlan {
@@ -24,6 +20,8 @@ export interface GatePlan extends SharePlan {
   readonly isAttached?: boolean;
   /** As `goesOn` of `ShareState`. Default: no. */
   readonly isCampaign?: boolean;
+  /** The defects that the suite accepts. Default: none. */
+  readonly known?: readonly KnownDefect[];
 }
 
 export const createGatePolicy = (plan: GatePlan): Policy => ({
@@ -31,7 +29,9 @@ export const createGatePolicy = (plan: GatePlan): Policy => ({
     // A database that was already running stays as broken as it is.
     if (state.hasViolation && plan.isAttached) return null;
 
-    const label = chooseJob({ ...describeShares(plan, state), goesOn: plan.isCampaign });
+    const { shares, known = [], isCampaign: goesOn } = plan;
+    const judge = acceptKnown(known);
+    const label = chooseJobAround({ ...describeShares(plan, state), shares, judge, goesOn }, state.asking, known);
     return label && createJob(label, plan, state);
   },
 
@@ -41,18 +41,18 @@ export const createGatePolicy = (plan: GatePlan): Policy => ({
     // Nothing that its clusters could still show would let a failed campaign pass. A gate waits only
     // for a limit that could prove a further defect.
     return plan.isCampaign === true
-      ? listClusterRecords(state.records).some(({ status }) => status === "invalid")
-      : suspected !== undefined && listDefects(state.records).includes(suspected);
+      ? selectClusters(weighRecords(state.records, acceptKnown(plan.known)), "failed").length > 0
+      : groupFailures(state.records, plan.known).some(({ signature }) => signature === suspected);
   },
 });
 
 /** What a pass could do without is still missing while a cluster tries it once more. */
-export function describeProgress({ shares, forMs }: GatePlan, state: SearchState): SearchProgress {
+export function describeProgress({ shares, forMs, known }: GatePlan, state: SearchState): SearchProgress {
   const tried = state.others.flatMap(({ job }) => (job && isNeeded(job) ? job.share : []));
-  const lacks = listLacks(shares, state.records).filter(
+  const lacks = listLacks(shares, state.records, acceptKnown(known)).filter(
     (lack) => waive(lack) === null || tried.includes(lack.share),
   );
-  const progress = { ...countProgress(state, forMs), missing: [...new Set(lacks.map(nameLack))] };
+  const progress = { ...countProgress(state, forMs), defects: groupFailures(state.records, known).length, missing: [...new Set(lacks.map(nameLack))] };
 
   const hasFailed = progress.defects > 0;
   // After a failure, only the first trial of each share is still due.

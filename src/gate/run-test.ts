@@ -1,5 +1,11 @@
 /** Runs one test of a suite, as a search or on a single cluster, and decides its outcome. */
 
+import { addTraits, hasOnlyKnown } from "../record/known.js";
+import { isReadBack, type TrialReport } from "../core/trial.js";
+import { findSign } from "../search/cluster.js";
+import { ENDED_BY_KNOWN } from "../search/evidence.js";
+import { addKnownDefects } from "./known-defects.js";
+import { judgeScope, leaveUnknown, type Conclusion, concludeSearch, describeScope } from "./conclusion.js";
 import { mkdirSync } from "node:fs";
 import { basename, join, relative } from "node:path";
 import { listSubjects } from "../config/further-tests.js";
@@ -9,7 +15,6 @@ import { needsLoad } from "../core/expectation.js";
 import { completeObserver, type RunObserver } from "../core/observer.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import { hideInCommand } from "../core/secrets.js";
-import { type TrialReport } from "../core/trial.js";
 import { UsageError } from "../core/usage-error.js";
 import { updateLatestLink } from "../directory/create-run.js";
 import { CLUSTERS_DIR } from "../directory/files.js";
@@ -17,34 +22,20 @@ import type { RunControls } from "../harness/run-controls.js";
 import { describeRunError } from "../harness/worker.js";
 import { addSlowWalks } from "../plan/repeat-walk.js";
 import { blamesDefinition, isAbandonedWait } from "../record/cluster.js";
-import {
-  keepSettled,
-  listClusterRecords,
-  listTrialRecords,
-  type SearchRecord,
-} from "../record/records.js";
+import { keepSettled, listClusterRecords, listTrialRecords, type SearchRecord } from "../record/records.js";
 import { joinClusters, summarizeRun } from "../record/summary.js";
 import { isOfReruns, NO_TAKEOVER } from "../rerun/policy.js";
 import type { FinishedRun } from "../run/result.js";
-import { judgeSearch } from "../search/evidence.js";
 import type { SearchProgress } from "../search/policy.js";
 import { recoverRecords } from "../search/resume.js";
 import { runSearch, type SearchOptions } from "../search/search.js";
 import { joinShares } from "../search/shares.js";
 import { limitJobs, type Runner } from "../search/workers.js";
-import { type Conclusion, concludeSearch, describeScope } from "./conclusion.js";
 import { FoundDefects } from "./found-defects.js";
 import { createGatePolicy, describeProgress, type GatePlan } from "./policy.js";
 import type { SelectedSuite, SelectedTest } from "./select-tests.js";
 import type { SuiteFile, SuiteLine } from "./suite-file.js";
-import {
-  type Attempt,
-  countsIfInterrupted,
-  decideOutcome,
-  describeFailedAttempt,
-  shouldRetry,
-  type TestResult,
-} from "./test-result.js";
+import { type Attempt, countsIfInterrupted, decideOutcome, describeFailedAttempt, shouldRetry, type TestResult } from "./test-result.js";
 import { addReruns, leaveOutReruns } from "./with-reruns.js";
 
 export interface TestControls extends Pick<SearchOptions, "out" | "failFast" | "observer"> {
@@ -126,7 +117,7 @@ async function runAttempt(selected: AttemptPlan, context: TestContext): Promise<
 
     const { status, because, ...joined } = isSearch(selected)
       ? await search({ ...selected, test: { ...test, resolved } }, run, context)
-      : await runAlone(resolved, run, context);
+      : await runAlone({ ...test, resolved }, run, context);
     if (joined.dir !== null) updateLatestLink(out, relative(out, joined.dir));
     // Only a violation is repeated by the run of one cluster.
     const own = joined.verdict === "invalid" ? joined.command : command;
@@ -160,17 +151,17 @@ async function search(
   context: TestContext,
 ): Promise<Conclusion> {
   const { earlier, selected } = context;
-  const { resolved, expected } = test;
+  const { resolved, expected, known } = test;
   const { subjects, untested } = resolved.test.nemesis.search
     ? listSubjects(resolved)
     : { subjects: [], untested: [] };
-  // A known bug is one of the test itself, and one proof of it is enough.
+  // A test that is meant to fail does so by itself, and one proof of that is enough.
   const own = subjects.filter(({ prefix }) => expected === "valid" || prefix === "");
   const shares = joinShares(own, drawn);
   const out = join(context.dir, CLUSTERS_DIR);
   mkdirSync(out, { recursive: true });
 
-  const scope = describeScope(resolved, shares, untested);
+  const scope = { ...describeScope(resolved, shares, untested), known };
   context.append({ kind: "search", test: test.name, seed, attempt, scope });
 
   const onRecord = (record: SearchRecord): void => {
@@ -193,6 +184,7 @@ async function search(
     failFast: context.failFast || expected === "invalid",
     isAttached: resolved.test.database.isAttached,
     isCampaign: selected.campaign !== undefined,
+    known,
   };
   // Limits on latency would be missed beside other clusters.
   const hasLoadLimits = resolved.test.limits?.some(needsLoad) === true;
@@ -203,6 +195,7 @@ async function search(
   const makesReruns = !plan.failFast && !plan.isAttached && plan.forMs < Infinity;
   const defects = new FoundDefects({
     resolved,
+    known,
     out: context.out,
     searchId: `${basename(context.dir)} ${seed}`,
     forMs: plan.forMs,
@@ -218,6 +211,7 @@ async function search(
     earlier: settled,
     jobs: await limitJobs(resolved, selected.jobs ?? (hasLoadLimits ? 1 : null)),
     failFast: plan.failFast === true,
+    known,
     runCluster: (subject, controls) => run(subject, controls),
     onRecord(record, state) {
       onRecord(record);
@@ -227,8 +221,8 @@ async function search(
   });
   if (makesReruns) defects.update(records, []);
 
-  const verdict = judgeSearch(
-    shares,
+  const verdict = judgeScope(
+    scope,
     records.filter((record) => !isOfReruns(record)),
   );
   const isToBlame =
@@ -248,7 +242,7 @@ const listJudgedFolders = ({ records, results }: SuiteFile) => [
  * @throws Error if that passes without a takeover
  */
 async function runAlone(
-  resolved: ResolvedTest,
+  { resolved, known }: SuiteTest,
   run: RunCluster,
   context: TestContext,
 ): Promise<Conclusion> {
@@ -264,13 +258,17 @@ async function runAlone(
     },
   };
 
-  const ended = await run({ ...resolved, written }, { observer });
+  const ended = await run({ ...resolved, written }, { observer, ...(known.length > 0 && { failFast: false }) });
   const { status, because } = ended.verdict;
   const ofSlowCopies = reports.slice(resolved.written?.length ?? Infinity);
   if (status === "valid" && ofSlowCopies.some(({ end }) => end === "stalled")) {
     throw new Error(NO_TAKEOVER);
   }
 
-  const only = [{ status, because, summary: summarizeRun(ended) }];
-  return { ...joinClusters(only, only), status, because };
+  const summary = addTraits(summarizeRun(ended), reports, true);
+  const only = { status, because, summary };
+  const joined = { ...joinClusters([only], [only], { known }), status, because };
+  const isTested = reports.length > 0 && reports.every(({ end }) => isReadBack(end)) && findSign(ended) === null;
+  const accepted = isTested ? { ...joined, status: "valid" as const } : leaveUnknown(joined, ENDED_BY_KNOWN);
+  return addKnownDefects(hasOnlyKnown(known, only) ? accepted : joined, known, [summary], reports);
 }

@@ -72,6 +72,8 @@ function describeLane(
 /** The text at the end of a lane whose cluster has not passed. */
 export interface LaneMark {
   readonly text: string;
+  /** Whether the cluster has a defect that the suite does not accept. */
+  readonly isNew: boolean;
   /** Where a click leads. */
   readonly href: string;
 }
@@ -124,7 +126,7 @@ export async function drawSearch(
   );
   const marks = lanes
     .filter(({ cluster }) => cluster.status !== "valid")
-    .map((lane) => ({ ...toRow(lane.name, lane), ...markLane(lane), status: lane.cluster.status }));
+    .map((lane) => ({ ...toRow(lane.name, lane), ...markLane(lane) }));
 
   const spec = (width: number): TopLevelSpec => ({
     width,
@@ -179,7 +181,7 @@ export async function drawSearch(
           text: { field: "text" },
           href: { field: "href" },
           color: {
-            condition: { test: "datum.status === 'invalid'", value: "var(--bad)" },
+            condition: { test: "datum.isNew", value: "var(--bad)" },
             value: "var(--warn)",
           },
         },
@@ -187,7 +189,7 @@ export async function drawSearch(
     ],
   });
 
-  const failed = marks.filter(({ status }) => status === "invalid").length;
+  const failed = marks.filter(({ isNew }) => isNew).length;
   const summary = `${formatCount(lanes.length, "cluster")}, of which ${failed} failed. Trials: ${mixes.map(label).join(", ")}.`;
   const chart = { id, label: summary, hasLinks: true, spec };
   // The legend of a chart has fixed columns, whereas this one wraps on a narrow screen.

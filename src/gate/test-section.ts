@@ -1,5 +1,7 @@
 /** Renders one test on the page of its suite: its answers and its defects, and then all that it has tried. */
 
+import { describeKnown, type KnownResult, listDistinct, type Defect, describeBaseline, describeCount, labelDefect } from "../diagnosis/defects.js";
+import { findKnown, hasOnlyKnown } from "../record/known.js";
 import { existsSync } from "node:fs";
 import { join, relative } from "node:path";
 import { formatCount, formatDuration } from "../../checker/base/text.js";
@@ -7,7 +9,6 @@ import type { Untested } from "../../checker/run/completion.js";
 import { describeExcuse } from "../../checker/run/excuses.js";
 import { describeReached } from "../../checker/run/situations.js";
 import { ADVICE } from "../diagnosis/advice.js";
-import { type Defect, describeBaseline, describeCount, labelDefect } from "../diagnosis/defects.js";
 import { capitalize } from "../diagnosis/format.js";
 import type { Score } from "../diagnosis/scorecard.js";
 import { listParagraphs } from "../diagnosis/story-text.js";
@@ -49,6 +50,7 @@ export function renderFindings(test: ShownTest): Html {
 ${needsReason ? renderReason(attempt) : null}
 ${outline ? html`<dl class="answers">${outline.scorecard.map((score) => renderAnswer(score, attempt))}</dl>` : null}
 ${defects.map((defect, place) => renderDefect(defect, place, test))}
+${(outline?.known ?? []).map((known) => renderKnown(known, test))}
 ${remarks.map((text) => html`<p class="remark">${text}</p>`)}`;
 }
 
@@ -96,6 +98,11 @@ ${renderReportLink(dir, test.pageDir)}
 </article>`;
 }
 
+function renderKnown(known: KnownResult, { pageDir }: ShownTest): Html {
+  const href = findReport(known.dir, pageDir);
+  return html`<p class="remark">Known: ${describeKnown(known)}. ${href && html`<a href="${href}">Open a report</a>`}</p>`;
+}
+
 /** Renders the picture of the search, what the database went through, and how to repeat the test. */
 export async function renderEvidence(test: ShownTest): Promise<Html> {
   const { id, result, lanes, pageDir, renderHeading } = test;
@@ -126,7 +133,7 @@ async function renderSearch(test: ShownTest): Promise<Html> {
   const has = (wanted: string): boolean => lanes.some(({ cluster }) => cluster.status === wanted);
   const notes = [
     "Each lane is a cluster, and each bar a trial in the colour of its mix. Pale parts are the start and the last checks.",
-    has("invalid") ? " ✕ names the defects of a cluster, and links to them." : "",
+    lanes.some((lane) => markLane(lane, test).isNew) ? " ✕ names the defects of a cluster, and links to them." : "",
     has("unknown") ? " ? marks a cluster without a verdict." : "",
   ];
   return html`<div class="search">${renderHeading("The search")}<p class="note">${notes}</p>
@@ -136,12 +143,20 @@ ${picture}</div>`;
 /** A cluster whose folder was not kept has no report, and leads to the story of its defect instead. */
 function markLane({ cluster }: Lane, { id, result, pageDir }: ShownTest): LaneMark {
   const { dir = null, findings = [] } = cluster.summary ?? {};
-  const signatures = findings.map(({ violation }) => violation.signature);
-  const places = result.attempts
-    .at(-1)!
-    .defects.flatMap(({ name }, place) => (signatures.includes(name) ? place : []));
+  const { defects, outline } = result.attempts.at(-1)!;
+  const known = outline?.known ?? [];
+  const places = listDistinct(findings)
+    .filter((failure) => !findKnown(known, failure))
+    .map(({ violation, traits = [] }) =>
+      defects.findIndex(({ name, trigger }) => name === violation.signature && (!trigger || traits.includes(trigger.trait))),
+    )
+    .filter((place) => place >= 0)
+    .toSorted((a, b) => a - b);
+  const isKnown = hasOnlyKnown(known, cluster);
+  const failure = isKnown ? "known" : `✕ ${places.map(labelDefect).join(" ")}`;
   return {
-    text: cluster.status === "invalid" ? `✕ ${places.map(labelDefect).join(" ")}` : "?",
+    text: cluster.status === "invalid" ? failure : "?",
+    isNew: cluster.status === "invalid" && !isKnown,
     href: findReport(dir, pageDir) ?? (places.length === 0 ? `#${id}` : `#${id}-${places[0]}`),
   };
 }

@@ -17,8 +17,8 @@ import { TRIAL_MIN_MS, USUAL_TRIAL_MS } from "../search/next-job.js";
 import { findTrialTime, type Job, type Policy, type SearchState } from "../search/policy.js";
 
 /**
- * From the first failure on, the search for further defects and the reruns of each known one get equal
- * shares of the clusters' time. What one of them does not want goes to the others.
+ * From the first failure on, the reruns of all defects together get a third of the clusters' time, and
+ * the search for further ones the rest. What one of them does not want goes to the others.
  *
  * @param listPlans gives the reruns of the defects that are known so far
  */
@@ -29,22 +29,23 @@ export const addReruns = (search: Policy, listPlans: () => readonly RerunPlan[])
       ({ forMs }) => findTrialTime(state, forMs) >= TRIAL_MIN_MS,
     );
     const offers = [
-      { job: search.next(leaveOutReruns(state)), isOwn: (label: JobLabel) => !isRerun(label) },
+      { job: search.next(leaveOutReruns(state)), isOwn: (label: JobLabel) => !isRerun(label), share: 2 },
       ...plans.map((plan) => ({
         job: createRerunPolicy(plan).next(state),
         isOwn: ({ share }: JobLabel) => share === nameRerunShare(plan),
+        share: 1 / plans.length,
       })),
-    ].flatMap(({ job, isOwn }) => (job === null ? [] : { job, isOwn }));
+    ].flatMap(({ job, ...offer }) => (job === null ? [] : { job, ...offer }));
 
     // A job with another subject costs the start of a cluster. One that has just started must not end unused.
     const needsStart = ({ subject }: Job): boolean => asking !== null && subject !== asking.subject;
     const possible = offers.filter(({ job }) => !(asking?.isStarting && needsStart(job)));
 
-    // Once the time is over, nothing may hold up those first trials.
+    // The job counts as given, so that no share gets ahead. Once the time is over, nothing may hold up those first trials.
     const isOver = listPlans().every(({ forMs }) => findTrialTime(state, forMs) < TRIAL_MIN_MS);
     const behind = minBy(
       possible,
-      ({ job, isOwn }) => measureUse(state, isOwn) + (needsStart(job) ? USUAL_TRIAL_MS : 0),
+      ({ job, isOwn, share }) => (measureUse(state, isOwn) + USUAL_TRIAL_MS) / share + (needsStart(job) ? USUAL_TRIAL_MS : 0),
     );
     return (isOver ? possible[0] : behind)?.job ?? null;
   },

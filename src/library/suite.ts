@@ -3,7 +3,7 @@
 import type { Excuse } from "../../checker/run/excuses.js";
 import type { Validity } from "../../checker/verdict.js";
 import { UsageError } from "../core/usage-error.js";
-import type { Defect, SuiteViolation } from "../diagnosis/defects.js";
+import type { Defect, KnownResult, SuiteViolation } from "../diagnosis/defects.js";
 import type { EndedSuite, SuiteDisplay } from "../gate/run-suite.js";
 import type { SelectedSuite } from "../gate/select-tests.js";
 import { listExcuses, listLogged, type TestResult } from "../gate/test-result.js";
@@ -50,6 +50,8 @@ export interface SuiteTestResult extends Scored {
   readonly defects: readonly Defect[];
   /** The first violation of each of those. */
   readonly violations: readonly SuiteViolation[];
+  /** The defects that the suite lists under `known`, with how often each has shown. They are not among `defects`. */
+  readonly known: readonly KnownResult[];
   /** The crashes, wrong answers, hangs and answers that did not count in any attempt, by their reasons. */
   readonly excuses: readonly Excuse[];
   /** The stories of its defects, and failures in logs, as lines. */
@@ -159,6 +161,7 @@ function describeTest({ name, outcome, because, flaky, attempts }: TestResult): 
     flaky,
     defects,
     violations,
+    known: outline?.known ?? [],
     excuses: listExcuses(attempts),
     details: [...details, ...listLogged(attempts)],
     dirs,

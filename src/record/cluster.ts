@@ -28,8 +28,8 @@ type Cause = (typeof CAUSES)[number];
 export const STOPPERS = ["user", "surplus", "obsolete"] as const;
 
 export type ClusterEnd =
-  /** Its history has a verdict, which may be unknown. */
-  | { readonly kind: "judged" }
+  /** Its history has a verdict, which may be unknown. `sign` is what it has shown beside a violation. */
+  | { readonly kind: "judged"; readonly sign?: Sign }
   /** An error has ended it, and it has no history. */
   | { readonly kind: "not-started"; readonly cause: Cause }
   /** `cause` is set if it has no history. */

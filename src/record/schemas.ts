@@ -26,6 +26,8 @@ export const storyTextSchema: z.ZodType<StoryText> = z.object({
     .optional(),
 });
 
+const known = z.object({ defect: z.string(), trigger: z.string().optional() });
+
 const outlineSchema = z.object({
   title: z.string(),
   reason: z.string(),
@@ -33,6 +35,7 @@ const outlineSchema = z.object({
   scorecard: z.array(z.object({ name: z.string(), status: validity, answer: z.string() })),
   untested: z.array(z.object({ what: texts, why: z.string() })),
   excuses: z.array(excuseSchema).optional(),
+  known: z.array(known.extend({ count, trials: count })).optional(),
 });
 
 const violationSchema = z.object({ signature: z.string(), title: z.string() });
@@ -44,7 +47,7 @@ const label = z.object({
 });
 
 const clusterEnd: z.ZodType<ClusterEnd> = z.discriminatedUnion("kind", [
-  z.object({ kind: z.literal("judged") }),
+  z.object({ kind: z.literal("judged"), sign: z.enum(SIGNS).optional() }),
   z.object({ kind: z.literal("not-started"), cause: z.enum(CAUSES) }),
   z.object({ kind: z.literal("suspect"), sign: z.enum(SIGNS), cause: z.enum(CAUSES).optional() }),
   z.object({ kind: z.literal("stopped"), by: z.enum(STOPPERS) }),
@@ -57,7 +60,7 @@ const summary = z.object({
   proven: validity,
   outline: outlineSchema,
   findings: z.array(
-    z.object({ violation: violationSchema, signatures: texts, text: storyTextSchema }),
+    z.object({ violation: violationSchema, signatures: texts, text: storyTextSchema, traits: texts.optional() }),
   ),
   trials: count,
   hasRecovered: z.boolean(),
@@ -68,6 +71,7 @@ const RECORD_SCHEMAS = [
     kind: z.literal("trial"),
     cluster: count,
     effects: texts,
+    traits: texts.optional(),
     end: z.enum(TRIAL_ENDS),
     tookMs: z.number(),
   }),
@@ -106,7 +110,7 @@ const shares = z.array(z.object({ name: z.string(), subject: z.string(), effects
 export const lineSchema = z.discriminatedUnion("kind", [
   ...RECORD_SCHEMAS,
   z.object({ kind: z.literal("end") }),
-  z.object({ kind: z.literal("search"), test: z.string(), scope: z.object({ shares }) }),
+  z.object({ kind: z.literal("search"), test: z.string(), scope: z.object({ shares, known: z.array(known).optional() }) }),
   z.object({
     kind: z.literal("result"),
     result: z.object({

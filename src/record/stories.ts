@@ -21,16 +21,21 @@ export interface JudgedCluster {
 
 export const measureStory = (text: StoryText): number => formatStory(text).length;
 
-/** Gives the shortest story that has this signature, which at least one of the clusters must have. */
+/**
+ * Gives the shortest story that has this signature, which at least one of the clusters must have.
+ * @param telling the folders of the clusters whose stories may be told. Default: all.
+ */
 export function explainDefect(
   signature: string,
   clusters: readonly JudgedCluster[],
+  telling?: readonly (string | null)[],
 ): Pick<Defect, "title" | "text" | "dir"> {
   const failed = clusters.flatMap((cluster) => {
     const failure = cluster.failures.find((one) => one.signature === signature);
     return failure ? { ...failure, cluster } : [];
   });
   const { title, text, cluster } = sortBy(failed, [
+    (one) => Number(telling?.includes(one.cluster.dir) === false),
     (one) => Number(one.cluster.dir === null),
     (one) => measureStory(one.text),
   ])[0]!;

@@ -1,6 +1,10 @@
 /** What a search keeps of each run, and how it tells several runs as one. */
 
-import { sortBy, sumBy, uniqBy } from "es-toolkit";
+import { groupBy, sortBy, sumBy, uniqBy } from "es-toolkit";
+import type { KnownDefect } from "../core/traits.js";
+import { findKnown } from "./known.js";
+import { measureStory, explainDefect, type JudgedCluster } from "./stories.js";
+import { type FailureGroup, listSightings, type Sighting } from "./triggers.js";
 import { formatCount, formatNumber } from "../../checker/base/text.js";
 import { findDetails } from "../../checker/checks.js";
 import type { Untested } from "../../checker/run/completion.js";
@@ -11,16 +15,7 @@ import { sumOutcomes } from "../../checker/run/tested.js";
 import type { Validity } from "../../checker/verdict.js";
 import { judgeWithoutLimits } from "../check/limits.js";
 import { chooseCommand } from "../core/test-spec.js";
-import {
-  type Baseline,
-  countTrials,
-  createDefect,
-  type Defect,
-  describeDefects,
-  listDistinct,
-  type SuiteViolation,
-  summarizeFailure,
-} from "../diagnosis/defects.js";
+import { type Baseline, countTrials, createDefect, type Defect, describeDefects, listDistinct, type SuiteViolation, summarizeFailure } from "../diagnosis/defects.js";
 import { describeLogged, joinTitles, type Outline, outlineVerdict } from "../diagnosis/outline.js";
 import { joinWorkloads } from "../diagnosis/scorecard.js";
 import { sortByHarm } from "../diagnosis/signature.js";
@@ -28,7 +23,6 @@ import { countTabulated } from "../diagnosis/trial-table.js";
 import type { FinishedRun } from "../run/result.js";
 import type { ClusterRecord, RunSummary } from "./cluster.js";
 import { listEndedClusters, type SearchRecord } from "./records.js";
-import { explainDefect, type JudgedCluster } from "./stories.js";
 
 export function summarizeRun(run: FinishedRun): RunSummary {
   const { dir, config, verdict, violations } = run;
@@ -49,7 +43,7 @@ export function summarizeRun(run: FinishedRun): RunSummary {
 }
 
 /** What `joinClusters` needs of the record of a cluster. */
-type Joined = Pick<ClusterRecord, "status" | "because" | "whole" | "summary">;
+type Joined = Pick<ClusterRecord, "status" | "because" | "first" | "whole" | "summary">;
 
 const listSummaries = (clusters: readonly Joined[]): readonly RunSummary[] =>
   clusters.flatMap(({ summary }) => summary ?? []);
@@ -79,18 +73,22 @@ export interface JoinedClusters {
 export interface RerunResults {
   /** The clusters that have made reruns. They give stories and further defects, but add to no count. */
   readonly clusters: readonly Joined[];
-  /** By the signature of their defect. */
-  readonly baselines: ReadonlyMap<string, SavedBaseline>;
+  /** What was measured for each failure that has reruns, by `locateFailure`. */
+  readonly baselines: ReadonlyMap<string, Baseline | null>;
 }
 
-/** Where the reruns of a defect are saved, and what they have measured. */
-export interface SavedBaseline {
-  /** The directory of the run that has found the defect. */
-  readonly dir: string;
-  readonly baseline: Baseline | null;
-}
+/** The folder in which the reruns of a failure are saved. */
+export const locateFailure = (dir: string | null, signature: string): string => `${dir}/${signature}`;
 
-const NO_RERUNS: RerunResults = { clusters: [], baselines: new Map() };
+/** How the failures of a test are told apart. */
+interface Grouping {
+  /** Default: there were none. */
+  readonly reruns?: RerunResults;
+  /** Default: the suite accepts no defect. */
+  readonly known?: readonly KnownDefect[];
+  /** Default: those of one signature are one defect. */
+  readonly groups?: readonly FailureGroup[];
+}
 
 /**
  * Describes the clusters of a test as one run. `deciding` are those on which the verdict rests, and one
@@ -100,19 +98,20 @@ const NO_RERUNS: RerunResults = { clusters: [], baselines: new Map() };
 export function joinClusters(
   all: readonly Joined[],
   deciding: readonly Joined[],
-  reruns = NO_RERUNS,
+  grouping: Grouping = {},
 ): JoinedClusters {
   const detailed = deciding.filter(({ whole, status }) => !whole || status !== "valid");
   const described = detailed.length > 0 ? detailed : deciding.slice(0, 1);
   const counted = all.filter((one) => one.status !== "unknown" || deciding.includes(one));
   const scored = listSummaries(counted.filter((one) => !one.whole || described.includes(one)));
 
-  const found = findDefects(all, listSummaries(described), reruns);
+  const found = findDefects(all, listSummaries(described), grouping);
   const defects = found.map(({ defect }) => defect);
   const runs = listSummaries(described);
   const first = found.find(({ run }) => runs.includes(run))?.run;
+  // In a pass, some runs may have known defects.
   const { dir, command, proven, outline } =
-    first ?? runs.find((run) => run.dir !== null) ?? runs[0]!;
+    first ?? sortBy(runs, [(run) => Number(run.dir === null), (run) => run.findings.length])[0]!;
   const expected = [...new Set(runs.flatMap((run) => run.outline.expected))];
   const titles = defects.map(({ name, title }) => ({ signature: name, title }));
   const title = joinTitles(titles) || expected.join(", ");
@@ -183,37 +182,58 @@ interface FoundDefect {
   readonly violation: SuiteViolation;
 }
 
-/** Groups the failures of the `failed` runs and of the reruns by their signatures. */
+/** Makes a defect of each group of the `failed` runs, and of each further signature that reruns have shown. */
 function findDefects(
   all: readonly Joined[],
   failed: readonly RunSummary[],
-  reruns: RerunResults,
+  { reruns = { clusters: [], baselines: new Map() }, known = [], groups }: Grouping,
 ): readonly FoundDefect[] {
-  const judged = listSummaries(
-    [...all, ...reruns.clusters].filter((one) => one.status !== "unknown"),
+  const judged = listSummaries([...all, ...reruns.clusters].filter((one) => one.status !== "unknown"));
+  const trials = sumBy(listSummaries(all), (run) => run.trials);
+  const groupBySignature = (runs: readonly RunSummary[]): readonly FailureGroup[] => {
+    const unknown = listSightings(runs).filter(({ failure }) => !findKnown(known, failure));
+    return Object.entries(groupBy(unknown, ({ failure }) => failure.violation.signature)).map(
+      ([signature, sightings]) => ({ signature, sightings, without: [], trials }),
+    );
+  };
+  const counted = groups ?? groupBySignature(failed);
+  const further = groupBySignature(listSummaries(reruns.clusters)).filter(
+    ({ signature }) => !counted.some((one) => one.signature === signature),
   );
-  const sightings = [...failed, ...listSummaries(reruns.clusters)].flatMap((run) =>
-    listDistinct(run.findings).map(({ violation }, place) => ({ run, violation, place })),
-  );
-  const firsts = uniqBy(sightings, ({ violation }) => violation.signature);
 
-  return sortByHarm(firsts.map(({ violation }) => violation.signature)).map((name) => {
-    const measured = reruns.baselines.get(name);
-    const own = sightings.filter((one) => one.violation.signature === name);
-    const { run, violation, place } = own.find((one) => one.run.dir === measured?.dir) ?? own[0]!;
-    const baseline = measured?.baseline ?? null;
-    const isOfStarts = own.every((one) => one.run.trials === 0);
+  const describe = (group: FailureGroup): FoundDefect => {
+    const { signature: name, sightings, trigger, without } = group;
+    const locate = ({ run }: Sighting): string => locateFailure(run.dir, name);
+    // The story, the report and the line to reproduce it are those of one failure, or of its reruns.
+    const chosen = sortBy(sightings, [
+      (one) => -(reruns.baselines.get(locate(one))?.hits ?? -1),
+      (one) => Number(!reruns.baselines.has(locate(one))),
+      (one) => Number(one.run.dir === null),
+      (one) => measureStory(one.failure.text),
+    ])[0]!;
+    const { run, failure, place } = chosen;
+    const repeated = reruns.clusters.filter(({ first }) => (first?.repeats ?? locate(chosen)) === locate(chosen));
+    const telling = [run, ...listSummaries(repeated)];
+    const compared = judged.filter(
+      (one) => one.findings.length === 0 || telling.includes(one) || sightings.some((own) => own.run === one),
+    );
+
     const defect = createDefect({
       name,
-      ...explainDefect(name, judged.map(toJudgedCluster)),
-      count: sumBy(failed, ({ findings }) => countTrials(findings, name)),
-      trials: isOfStarts ? 0 : sumBy(listSummaries(all), ({ trials }) => trials),
+      ...explainDefect(name, compared.map(toJudgedCluster), telling.map(({ dir }) => dir)),
+      count: counted.includes(group) ? sumBy(sightings, (one) => countTrials(one.run.findings, name)) : 0,
+      trials: sightings.every((one) => one.run.trials === 0) ? 0 : without.length > 0 ? group.trials : trials,
+      ...(trigger && { trigger }),
+      ...(without.length > 0 && { without }),
       run,
       place,
-      baseline,
+      baseline: reruns.baselines.get(locate(chosen)),
     });
-    return { defect, run, violation: { ...violation, dir: run.dir } };
-  });
+    return { defect, run, violation: { ...failure.violation, dir: run.dir } };
+  };
+
+  const names = sortByHarm([...counted, ...further].map(({ signature }) => signature));
+  return sortBy([...counted, ...further], [({ signature }) => names.indexOf(signature)]).map(describe);
 }
 
 export const toJudgedCluster = ({ dir, logForms, findings }: RunSummary): JudgedCluster => ({

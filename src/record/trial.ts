@@ -9,6 +9,12 @@ export interface JobLabel extends TrialRequest {
   readonly share: string;
   /** Set if it ends with the time of the search, even though its share lacks something. */
   readonly endsInTime?: boolean;
+  /** The traits that its trial is drawn without. */
+  readonly avoids?: readonly string[];
+  /** As in `PickedTrial`. */
+  readonly accepted?: readonly string[];
+  /** Set if it is a rerun in a gate: the failure that it repeats, as `locateFailure` names it. */
+  readonly repeats?: string;
 }
 
 export interface TrialRecord extends JobLabel, Omit<TrialReport, "isLast"> {

@@ -14,17 +14,20 @@ import type { TrialRecord } from "./trial.js";
 export type Judge = (cluster: ClusterRecord) => {
   readonly status: Validity;
   readonly because: string;
+  /** Set if it is invalid only for defects that the suite accepts. */
+  readonly isKnown?: boolean;
 };
 
 const BY_VERDICT: Judge = (cluster) => cluster;
 
 /**
  * - passed, failed: it has that verdict.
+ * - known: it has failed, but only with defects that the suite accepts.
  * - undecided: it has none, which a repetition on another cluster can make up for.
  * - suspect: it has none, and nothing makes up for that.
  * - stopped: it says nothing about the store.
  */
-export type Standing = "passed" | "failed" | "undecided" | "suspect" | "stopped";
+export type Standing = "passed" | "failed" | "known" | "undecided" | "suspect" | "stopped";
 
 export interface WeighedCluster {
   readonly record: ClusterRecord;
@@ -63,8 +66,8 @@ export function weighRecords(records: readonly SearchRecord[], judge = BY_VERDIC
 
   const clusters = listEndedClusters(records).map((record): WeighedCluster => {
     const own = byCluster.get(record.cluster) ?? [];
-    const { status, because } = judge(record);
-    return { record, standing: findStanding(record, status, own), because, trials: own };
+    const judged = judge(record);
+    return { record, standing: findStanding(record, judged, own), because: judged.because, trials: own };
   });
   const byNumber = new Map(clusters.map((one) => [one.record.cluster, one]));
 
@@ -77,14 +80,15 @@ export function weighRecords(records: readonly SearchRecord[], judge = BY_VERDIC
 
 function findStanding(
   { end }: ClusterRecord,
-  status: Validity,
+  { status, isKnown = false }: ReturnType<Judge>,
   trials: readonly TrialRecord[],
 ): Standing {
   if (end.kind === "stopped") return "stopped";
-  if (status !== "unknown") return status === "valid" ? "passed" : "failed";
+  if (status !== "unknown" && !isKnown) return status === "valid" ? "passed" : "failed";
 
-  const hasLostTakeover = trials.some((trial) => trial.end === "no-takeover");
-  return end.kind === "suspect" || hasLostTakeover ? "suspect" : "undecided";
+  // A known defect makes up for nothing else that the cluster has shown.
+  if ("sign" in end || trials.some((trial) => trial.end === "no-takeover")) return "suspect";
+  return isKnown ? "known" : "undecided";
 }
 
 function weigh(trial: TrialRecord, cluster: WeighedCluster | undefined): Worth {

@@ -7,7 +7,7 @@
  */
 
 import { isReadBack } from "../core/trial.js";
-import type { Frequency } from "./fisher.js";
+import type { Frequency } from "../record/fisher.js";
 import {
   type DefectShape,
   hasSameCode,

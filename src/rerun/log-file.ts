@@ -47,7 +47,7 @@ const lineSchema = z.union([
   z.object({ format: z.literal(FORMAT), rerun: rerunSchema }),
 ]);
 
-export interface RerunFileOptions extends Pick<RerunPlan, "target" | "searchId" | "forMs"> {
+export interface RerunFileOptions extends Pick<RerunPlan, "target" | "searchId" | "forMs" | "repeats"> {
   /** The directory of the run that has found the defect. */
   readonly dir: string;
   /** The folder that gets the results of runs. Its files are no part of the store. */
@@ -58,8 +58,7 @@ export interface RerunFileOptions extends Pick<RerunPlan, "target" | "searchId" 
 }
 
 export interface RerunFile {
-  /** The directory of the run, and the folder of the defect in it. */
-  readonly runDir: string;
+  /** The folder of the defect, in the directory of its run. */
   readonly dir: string;
   readonly plan: RerunPlan;
   /** Saves the reruns among these records that are new or have changed, while the `clusters` still run. */
@@ -68,14 +67,14 @@ export interface RerunFile {
 
 /** Reads the earlier reruns of a defect, and finds the version that the store now has. */
 export function openRerunFile(options: RerunFileOptions): RerunFile {
-  const { target, searchId, forMs, warning } = options;
+  const { target, searchId, forMs, repeats, warning } = options;
   const dir = join(options.dir, target.shape.signature);
   const read = readLog(dir, target);
 
   const now = identifyVersion(target.resolved, options);
   const open = findOpenVersion(target.shape, read, now);
   const earlier = open === null ? { ...read, versions: [...read.versions, now] } : read;
-  const plan = { target, earlier, version: open ?? now, searchId, forMs };
+  const plan = { target, earlier, version: open ?? now, searchId, forMs, repeats };
 
   const saved = new Map<string, string>();
   let unsavedVersion = open === null ? `${JSON.stringify({ format: FORMAT, version: now })}\n` : "";
@@ -101,7 +100,7 @@ export function openRerunFile(options: RerunFileOptions): RerunFile {
       hasWarned = true;
     }
   };
-  return { runDir: options.dir, dir, plan, save };
+  return { dir, plan, save };
 }
 
 /** A shell changes these by itself, from one command to the next. */

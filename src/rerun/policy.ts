@@ -34,6 +34,8 @@ export interface RerunPlan {
   readonly version: Version;
   /** Tells the reruns of this search from those of any other. */
   readonly searchId: string;
+  /** In a gate, which may rerun several failures with one signature: as in `JobLabel`. */
+  readonly repeats?: string;
   /** The reruns end when the search has run for so long. */
   readonly forMs: number;
 }
@@ -51,8 +53,8 @@ export const isRerun = <Label extends JobLabel>(label: Label): label is Label & 
 export const isOfReruns = (record: SearchRecord): boolean =>
   record.kind === "trial" ? isRerun(record) : record.first !== undefined && isRerun(record.first);
 
-export const nameRerunShare = ({ target }: RerunPlan): string =>
-  `reruns of ${target.shape.signature}`;
+export const nameRerunShare = ({ target, repeats }: RerunPlan): string =>
+  `reruns of ${repeats ?? target.shape.signature}`;
 
 /** Only the walk of a power failure needs another cluster than the others. */
 const nameSubject = (plan: RerunPlan, kind: RerunKind): string =>
@@ -147,7 +149,7 @@ function createJob(
       ? begun.filter((other) => other.kind === kind).length % shape.turns
       : uniformIndex(draw(resolved.test.seed, number, "turn"), shape.turns);
 
-  const label: RerunLabel = { share: nameRerunShare(plan), number, rerun: variant, turn };
+  const label: RerunLabel = { share: nameRerunShare(plan), number, rerun: variant, turn, repeats: plan.repeats };
   return {
     label,
     subject: nameSubject(plan, kind),

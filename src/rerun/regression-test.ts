@@ -21,7 +21,7 @@ import { describeSubject } from "../diagnosis/describe.js";
 import { writeFileAtomically, writeJson } from "../directory/create-run.js";
 import { hasSettings } from "../plan/drawn-faults.js";
 import { formatWalk } from "../plan/walk-text.js";
-import type { Frequency } from "./fisher.js";
+import type { Frequency } from "../record/fisher.js";
 
 /** The share of CI runs that would miss the defect if it came back at the measured frequency. */
 const MISS_SHARE = 0.05;

@@ -68,6 +68,8 @@ export interface RunInput extends Omit<ResolvedTest, "loaded">, StartedDatabase 
   readonly onReadBack?: (isSettled: boolean) => void;
   /** Checks the history so far, which holds up the clients. */
   readonly hasViolation?: () => boolean;
+  /** From now on, `hasViolation` passes over the defects with these signatures. */
+  readonly accept?: (signatures: readonly string[]) => void;
   /** Returns the history so far, or null if it cannot be read. */
   readonly readHistory?: () => History | null;
 }

@@ -105,6 +105,10 @@ export class RunTracker {
   sinceWait = new ServiceLog();
   /** Whether a node has exited or failed to start, even if that is no failure. */
   hasExits = false;
+  /** Whether two writes of one key have overlapped, and both have succeeded. */
+  hasCompetition = false;
+  /** The index of the event at which the latest write of each key has succeeded. */
+  readonly #writtenAt = new Map<string, number>();
   /** The acknowledged values are kept only for workloads that ask whether reads have converged. */
   readonly writes = { acknowledged: [] as Json[], unknown: 0 };
   readonly #faults = new Periods();
@@ -249,12 +253,22 @@ export class RunTracker {
   }
 
   #invoke(invocation: OpEvent): void {
-    const { keysOf = ({ key }) => (key === null ? [] : [key]) } = this.#workload;
     this.#open.set(invocation.process, invocation);
-    for (const key of [...keysOf(invocation), ...this.ledger.invoke(invocation)]) {
+    for (const key of [...this.#listKeys(invocation), ...this.ledger.invoke(invocation)]) {
       this.keys.add(key);
       this.recentKeys.add(key);
       this.settledKeys.delete(key);
+    }
+  }
+
+  #listKeys(invocation: OpEvent): readonly string[] {
+    return this.#workload.keysOf?.(invocation) ?? (invocation.key === null ? [] : [invocation.key]);
+  }
+
+  #noteWrite(invocation: OpEvent, { index }: OpEvent): void {
+    for (const key of this.hasCompetition ? [] : this.#listKeys(invocation)) {
+      this.hasCompetition ||= (this.#writtenAt.get(key) ?? -1) > invocation.index;
+      this.#writtenAt.set(key, index);
     }
   }
 
@@ -273,6 +287,7 @@ export class RunTracker {
       }
       this.succeeded.operations++;
       this.succeeded.writes += Number(writes);
+      if (writes) this.#noteWrite(invocation, event);
       if (writes) this.onWrite?.(invocation, event.redirectedTo ?? event.node ?? "");
     }
     if (type === "info") this.writes.unknown++;

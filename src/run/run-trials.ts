@@ -7,6 +7,7 @@
  * verdict is drawn from the history afterwards, by the rules in `checker/run/README.md`.
  */
 
+import { COMPETING_CLIENTS, LONG_ABSENCE, listTraitsOfEffect } from "../core/traits.js";
 import { setMaxListeners } from "node:events";
 import { isDeepStrictEqual } from "node:util";
 import { union } from "es-toolkit";
@@ -154,7 +155,8 @@ async function runEachTrial(run: Run): Promise<void> {
     await noteFailover(run, trial, outcome);
     const { effective, hasRecovered } = outcome;
     const end = hasRecovered ? nameReadBackEnd(outcome) : "cut";
-    run.observer.trialEnded({ effects: listEffects(effective), end, isLast: !hasRecovered });
+    const traits = listTraits(run, done);
+    run.observer.trialEnded({ effects: listEffects(effective), traits, end, isLast: !hasRecovered });
 
     const { failover } = run.baseline;
     next = await trials.next({ ...outcome, failover, elapsedMs: time.nowMs() - startMs });
@@ -178,7 +180,7 @@ async function runEachTrial(run: Run): Promise<void> {
 
 /**
  * Runs the trials that a search gives to this cluster, each with a read-back and a report. A cluster
- * ends at its first violation, so that the trial which caused it is the last one.
+ * ends at its first violation that is not accepted, so that the trial which caused it is the last one.
  */
 async function runPickedTrials(run: Run, pickTrial: PickTrial): Promise<void> {
   const { history, tracker } = run;
@@ -200,6 +202,7 @@ async function runPickedTrials(run: Run, pickTrial: PickTrial): Promise<void> {
     return {
       situations: run.plan.kind === "written" ? listSettled(run) : undefined,
       effects: listEffects(outcome.effective),
+      traits: listTraits(run, done),
       aim: countAim(run, trial, outcome),
       failover,
       ...(trial.purpose === "survival" && (await describeServices(run, outcome))),
@@ -222,6 +225,7 @@ async function runPickedTrials(run: Run, pickTrial: PickTrial): Promise<void> {
       run.baseline = { ...run.baseline, failover: picked.failover };
       history.record("measured", picked.failover);
     }
+    run.accept?.(picked.accepted ?? []);
     run.searchEndsMs = run.time.nowMs() + (picked.leftMs ?? 0);
 
     // A violation does not end a series of trials, because a later one may show another defect.
@@ -234,6 +238,16 @@ async function runPickedTrials(run: Run, pickTrial: PickTrial): Promise<void> {
     picked = await pickTrial(joinReports(reports));
   }
   history.record("left-out", { untested, faults: [] });
+}
+
+/** What the cluster has gone through. `done` has only the instructions that were carried out. */
+function listTraits({ tracker }: Run, done: readonly Trial[]): readonly string[] {
+  const effects = listEffects(listFaults(done).map(({ fault }) => fault));
+  const wasLong = tracker.timeline.outages.some(({ fromMs, toMs }) => toMs < Infinity && toMs - fromMs >= LONG_MS);
+  return union(effects.flatMap(listTraitsOfEffect), [
+    ...(tracker.hasCompetition ? [COMPETING_CLIENTS] : []),
+    ...(wasLong ? [LONG_ABSENCE] : []),
+  ]);
 }
 
 const nameReadBackEnd = ({ hasStalled }: TrialOutcome): TrialEnd =>

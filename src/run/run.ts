@@ -239,6 +239,7 @@ async function record(
   if (log !== undefined) history.listen((event) => logEvent(event, log));
 
   let hasShownSought = false;
+  let accepted: readonly string[] = [];
   const check = createEarlyCheck({
     file,
     history,
@@ -247,6 +248,7 @@ async function record(
       capture.keepRecent();
       announce(because);
     },
+    isAccepted: (signature) => accepted.includes(signature),
     sought,
     onSought() {
       hasShownSought = true;
@@ -321,6 +323,7 @@ async function record(
       hasDiverged: options.measured?.hasDiverged,
       onTrials: (trials) => saveTrials(dir, trials, observer),
       hasViolation: () => failedEdgeCases.length > 0 || check(1, false),
+      accept: (signatures) => void (accepted = signatures),
       readHistory: () => readSoFar(file, history),
       onReadBack: (isSettled) =>
         check(failFast || sought !== undefined ? 1 : GROWTH.betweenTrials, isSettled),

@@ -111,14 +111,18 @@ export function nameClusterEnd(
     return { kind: "suspect", sign: "wait-abandoned" };
   }
 
+  // The defect may be a known one, which must not hide a wait that has no verdict.
+  const beside = status === "invalid" ? findSign(outcome) : null;
+  if (beside !== null) return { kind: "judged", sign: beside };
+
   const isDecided = status === "invalid" || (status === "valid" && stopper === "user");
   return by === undefined || isDecided ? { kind: "judged" } : { kind: "stopped", by };
 }
 
-/** What a run without a verdict has shown against the store, if anything. */
+/** What a run has shown against the store without proving it, if anything. */
 export function findSign({ verdict }: Pick<FinishedRun, "verdict">): Sign | null {
   const { verdicts, excuses = [] } = verdict;
-  const hasHung = verdicts.some(({ checker }) => checker === "recovered");
+  const hasHung = verdicts.some(({ checker, status }) => checker === "recovered" && status !== "invalid");
   if (hasHung || findDetails(verdicts, "converges")?.isExcused === true) return "wait-in-vain";
   if (findDetails(verdicts, "completed")?.abandonedWait !== undefined) return "wait-abandoned";
 

@@ -34,7 +34,12 @@ export interface SearchShare
 }
 
 /** Something that a pass needs, and that the records do not show. */
-export type Lack = { readonly share: string; readonly tries: number } & (
+export type Lack = {
+  readonly share: string;
+  readonly tries: number;
+  /** Set if a known defect has ended one of those tries. */
+  readonly isHidden?: boolean;
+} & (
   | {
       /** No trial of the share has brought about its situation. Only those that aim at it are tries. */
       readonly kind: "situation";
@@ -67,7 +72,7 @@ export function listLacks(
   const ofVerdicts = selectClusters(weighed, "undecided", "suspect").flatMap(
     (cluster) => findLackOfVerdict(cluster, trials, records) ?? [],
   );
-  const failedEarly = selectClusters(weighed, "failed", "undecided", "suspect")
+  const failedEarly = selectClusters(weighed, "failed", "known", "undecided", "suspect")
     .filter((cluster) => cluster.trials.length === 0)
     .map(({ record }) => record.first?.share);
 
@@ -83,6 +88,7 @@ export function listLacks(
       tries: new Set(tried.map(({ record }) => `${record.cluster} ${record.number}`)).size,
       isUntouched: checked.length === 0 && !failedEarly.includes(share),
       aim: tried.findLast(hasRun)?.record.aim,
+      ...(tried.some(isEndedByKnown) && { isHidden: true }),
     };
 
     // Any trial of the same test may show an effect.
@@ -94,12 +100,16 @@ export function listLacks(
       .filter((effect) => !shown.includes(effect))
       .map((effect) => {
         const asked = own.filter(({ record }) => record.effect === effect);
-        return { kind: "effect", share, effect, tries: asked.length } as const;
+        const hidden = asked.some(isEndedByKnown) && { isHidden: true };
+        return { kind: "effect", share, effect, tries: asked.length, ...hidden } as const;
       });
     return checked.some(hasReached) ? idle : [situation, ...idle];
   });
   return [...ofVerdicts, ...ofShares];
 }
+
+const isEndedByKnown = ({ worth, cluster }: WeighedTrial): boolean =>
+  worth === "cut-short" && cluster?.standing === "known";
 
 /** The last job of a cluster without a verdict must pass on another one. */
 function findLackOfVerdict(
@@ -136,6 +146,10 @@ function hasReached(trial: WeighedTrial): boolean {
 /** Why a pass can do without it, if it can. It is then listed as not tested. */
 export function waive(lack: Lack): Remark | null {
   if (lack.tries === 0) return null;
+  if (lack.isHidden) {
+    const what = lack.kind === "effect" ? lack.effect : `what the mix ${lack.share} is for`;
+    return { what, why: "a known defect has ended its walks" };
+  }
 
   // Nobody has asked for slow disks, and a store need not write its files with system calls.
   if (lack.kind === "effect" && lack.effect === SLOW_DISK) {
@@ -193,8 +207,15 @@ export function judgeSearch(
   const failed = selectClusters(weighed, "failed");
   if (failed.length > 0) return conclude("invalid", failed);
 
-  const passed = selectClusters(weighed, "passed");
+  // Clusters that have all failed before a read-back have tested nothing else.
+  const isTested = weighed.trials.some(({ worth }) => worth === "counts");
+  const known = selectClusters(weighed, "known");
+  const passed = [...selectClusters(weighed, "passed"), ...(isTested ? known : [])];
   const [suspect] = selectClusters(weighed, "suspect");
+  if (suspect?.record.status === "invalid") {
+    const because = `Beside a known defect, a cluster has stopped serving or agreeing, and that was not decided. ${suspect.because}`;
+    return { ...conclude("unknown", [suspect]), missing: { because, nextStep: "a-known-defect-was-in-the-way" } };
+  }
   if (suspect?.record.summary !== undefined) return conclude("unknown", [suspect]);
   if (suspect !== undefined && passed.length > 0) {
     const because = `Other clusters have worked, but one has ended with this error: ${suspect.because}`;
@@ -207,6 +228,8 @@ export function judgeSearch(
   const open = lacks.filter((lack) => waive(lack) === null);
   if (open.length === 0 && passed.length > 0) return conclude("valid", passed);
 
+  if (passed.length === 0 && known.length > 0) return { ...conclude("unknown", []), missing: ENDED_BY_KNOWN };
+
   // A cluster that has no verdict, or did not start, explains why the others fell short.
   const unrepeated = open.flatMap((lack) => (lack.kind === "verdict" ? lack.cluster : []));
   if (unrepeated.length > 0) return conclude("unknown", unrepeated.slice(-1));
@@ -216,6 +239,11 @@ export function judgeSearch(
   const isUnfinished = wasUntried || undefined;
   return { ...conclude("unknown", []), missing: explainLacks(open), isUnfinished };
 }
+
+export const ENDED_BY_KNOWN = {
+  because: "Known defects have ended the trials before their writes were read back.",
+  nextStep: "a-known-defect-was-in-the-way",
+} as const;
 
 function explainLacks(lacks: readonly Lack[]): SearchVerdict["missing"] {
   const untried = lacks.filter(({ tries }) => tries === 0).map(nameLack);

@@ -11,7 +11,7 @@ const FOLDERS_MAX = 4;
 /** Whether the folder of a run has something that those of the `earlier` runs of its group lack. */
 export function isWorthKeeping(run: RunSummary, earlier: readonly RunSummary[]): boolean {
   const alike = earlier.filter((other) => other.dir !== null && hasEndedAlike(other, run));
-  return alike.length < FOLDERS_MAX || hasShorterStory(run, alike) || run.logged !== null;
+  return alike.length < FOLDERS_MAX || hasShorterStory(run, alike) || lacksTrait(run, alike) || run.logged !== null;
 }
 
 /** Removes the folder of a run, and returns its summary with what is still needed of the logs. */
@@ -36,4 +36,10 @@ const hasEndedAlike = (a: RunSummary, b: RunSummary): boolean =>
 const hasShorterStory = ({ findings }: RunSummary, alike: readonly RunSummary[]): boolean =>
   findings.some(({ text }, i) =>
     alike.every((other) => measureStory(text) < measureStory(other.findings[i]!.text)),
+  );
+
+/** Whether each run that has ended alike had a trait which a failure of this one lacks, so it may be another defect. */
+const lacksTrait = ({ findings }: RunSummary, alike: readonly RunSummary[]): boolean =>
+  findings.some(({ traits = [] }, i) =>
+    alike.every((other) => other.findings[i]!.traits?.some((trait) => !traits.includes(trait))),
   );

@@ -3,6 +3,7 @@
  * has no verdict, but its history has every walk that had ended, each with its own read-back.
  */
 
+import { addTraits } from "../record/known.js";
 import { readdirSync } from "node:fs";
 import { basename, join } from "node:path";
 import { takeWhile, uniq } from "es-toolkit";
@@ -61,7 +62,8 @@ export function recordLateVerdicts(
     const cluster = firstFree + i;
     const copies = trials.map((trial) => ({ ...trial, cluster }));
     const group = trials[0]?.group;
-    return [...copies, { kind: "cluster", cluster, group, neighbours: 0, endedMs, ...verdict }];
+    const summary = verdict.summary && addTraits(verdict.summary, trials, false);
+    return [...copies, { kind: "cluster", cluster, group, neighbours: 0, endedMs, ...verdict, summary }];
   });
 }
 

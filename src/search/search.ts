@@ -4,6 +4,9 @@
  * This file only keeps the records and the time. A policy decides what runs, and what that proves.
  */
 
+import type { KnownDefect } from "../core/traits.js";
+import { addTraits, findKnown, hasOnlyKnown } from "../record/known.js";
+import { listTrialRecords, keepSettled, listClusterRecords, listEndedClusters, type SearchRecord } from "../record/records.js";
 import { basename } from "node:path";
 import { partition } from "es-toolkit";
 import { completeObserver, type RunObserver } from "../core/observer.js";
@@ -14,32 +17,11 @@ import { nameSignature } from "../diagnosis/signature.js";
 import { describeExample } from "../diagnosis/story-text.js";
 import type { RunControls } from "../harness/run-controls.js";
 import { describeRunError } from "../harness/worker.js";
-import {
-  blamesDefinition,
-  type ClusterEnd,
-  type ClusterRecord,
-  type RunSummary,
-} from "../record/cluster.js";
-import {
-  keepSettled,
-  listClusterRecords,
-  listEndedClusters,
-  type SearchRecord,
-} from "../record/records.js";
+import { blamesDefinition, type ClusterEnd, type ClusterRecord, type RunSummary } from "../record/cluster.js";
 import { summarizeRun } from "../record/summary.js";
 import type { TrialRecord } from "../record/trial.js";
 import type { FinishedRun } from "../run/result.js";
-import {
-  AGE_MAX_MS,
-  type Cluster,
-  describeCluster,
-  hasOwnTrials,
-  nameClusterEnd,
-  nameTrialEnd,
-  type RunOutcome,
-  readStopReason,
-  stopCluster,
-} from "./cluster.js";
+import { AGE_MAX_MS, type Cluster, describeCluster, hasOwnTrials, nameClusterEnd, nameTrialEnd, type RunOutcome, readStopReason, stopCluster } from "./cluster.js";
 import { isWorthKeeping, removeFolder } from "./folders.js";
 import type { Job, Policy, SearchState } from "./policy.js";
 import { type PoolOptions, runPool, type Slot } from "./pool.js";
@@ -48,6 +30,8 @@ export interface SearchOptions extends Pick<PoolOptions<Job>, "jobs" | "out" | "
   readonly policy: Policy;
   /** Whether the first violation stops all clusters. */
   readonly failFast: boolean;
+  /** The defects that are no violation to this search. Default: none. */
+  readonly known?: readonly KnownDefect[];
   /** The records of an earlier process, from which this search goes on. */
   readonly earlier: readonly SearchRecord[];
   /** Default: `summarizeRun`. */
@@ -125,7 +109,16 @@ class Search {
     const clusters = listClusterRecords(this.records);
     this.#beganMs = performance.now() - (clusters.at(-1)?.endedMs ?? 0);
     this.#started = options.earlier.reduce((count, one) => Math.max(count, one.cluster + 1), 0);
-    this.#hasViolation = clusters.some(({ status }) => status === "invalid");
+    this.#hasViolation = clusters.some((cluster) => this.#isViolation(cluster));
+  }
+
+  #isViolation(cluster: ClusterRecord): boolean {
+    return cluster.status === "invalid" && !hasOnlyKnown(this.#options.known ?? [], cluster);
+  }
+
+  /** Only its record says whether the failure of a cluster is a known one. */
+  get #awaitsRecords(): boolean {
+    return (this.#options.known ?? []).length > 0;
   }
 
   /** The next job of a cluster, or for a new one. */
@@ -247,7 +240,7 @@ class Search {
         ? undefined
         : (stopsParked) => this.#makeRoom(cluster, signal, stopsParked),
       ...own,
-      failFast: failFast || own?.failFast === true,
+      failFast: (failFast && !this.#awaitsRecords) || own?.failFast === true,
     };
     const outcome = await runCluster(resolved, controls, job).catch((error: unknown) => ({
       error,
@@ -280,7 +273,6 @@ class Search {
       const judged = dir === undefined ? null : await judgeFailedStart(dir, suspicion, observer);
       if (dir === undefined || judged === null) continue;
 
-      if (!this.#hasViolation) observer.violation(describeExample(judged.violations[0]!.violation));
       this.#endCluster(
         cluster,
         { ...judged, dir, interrupted: false, warnings: [] },
@@ -321,7 +313,7 @@ class Search {
         given.progress(counts);
       },
       eventLoopLag: slot.reportLag,
-      violation: (text) => this.#announce(cluster, text),
+      violation: (text) => void (this.#awaitsRecords || this.#announce(cluster, text)),
       trialEnded: (report) => this.#endTrial(cluster, report),
     };
   }
@@ -402,7 +394,10 @@ class Search {
       summary: run === null ? undefined : this.#summarize(cluster, run, end),
     };
     this.#record(record);
-    if (status === "invalid") this.#stopAfterViolation(null);
+    if (this.#isViolation(record)) {
+      const failure = record.summary!.findings.find((one) => !findKnown(this.#options.known ?? [], one));
+      this.#announce(null, failure ? describeExample(failure.violation) : record.because);
+    }
 
     const isUnexplained =
       end.kind === "judged" || (end.kind === "not-started" && !blamesDefinition(record));
@@ -416,7 +411,8 @@ class Search {
   /** Sums up the run of a cluster, and removes its folder unless that is still of use. */
   #summarize(cluster: Cluster, run: FinishedRun, end: ClusterEnd): RunSummary {
     const { summarize = summarizeRun, signal } = this.#options;
-    const summary = summarize(run);
+    const trials = listTrialRecords(this.records).filter((one) => one.cluster === cluster.number);
+    const summary = addTraits(summarize(run), trials, hasOwnTrials(cluster));
     // The process that goes on with the search checks the walks in that history.
     if (signal?.aborted === true) return summary;
 
@@ -435,17 +431,12 @@ class Search {
     this.#options.onRecord(record, this.#describe(null));
   }
 
-  /** Passes on the first violation. */
-  #announce(finder: Cluster, text: string): void {
-    if (!this.#hasViolation) this.#options.observer.violation?.(text);
-    this.#stopAfterViolation(finder);
-  }
-
-  /** With `failFast`, the other clusters make room for the one that has found the first violation. */
-  #stopAfterViolation(finder: Cluster | null): void {
+  /** Passes on the first violation. With `failFast`, the other clusters make room for its finder. */
+  #announce(finder: Cluster | null, text: string): void {
     if (this.#hasViolation) return;
 
     this.#hasViolation = true;
+    this.#options.observer.violation?.(text);
     if (!this.#options.failFast) return;
     for (const other of this.#clusters) if (other !== finder) stopCluster(other, "obsolete");
     setTimeout(() => finder && stopCluster(finder, "obsolete"), AFTER_PROOF_MS).unref();

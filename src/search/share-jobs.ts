@@ -1,5 +1,6 @@
 /** Turns the label that `next-job.ts` has chosen into a job, for a gate or a sweep. Pure. */
 
+import { avoidTraits } from "../plan/avoid.js";
 import type { PickedTrial } from "../core/trial.js";
 import { drawTrial } from "../plan/shares.js";
 import { listTrialRecords } from "../record/records.js";
@@ -72,18 +73,23 @@ function pickTrial(
   plan: SharePlan,
   state: SearchState,
 ): PickedTrial {
+  const { avoids, accepted } = label;
+  const { input, shares } = avoids ? avoidTraits(resolved, avoids) : { input: resolved, shares: [own] };
+  const share = shares.find(({ name }) => name === own.name)!;
+
   // The limit of a simulated trial would be in virtual time, and its steps must not depend on others.
-  if (resolved.test.simulated) return { trial: drawTrial(resolved, own, label), leftMs: 0 };
+  if (resolved.test.simulated) return { trial: drawTrial(input, share, label), leftMs: 0 };
 
   const failover = listTrialRecords(state.records).findLast(
     (one) => one.failover?.state === "known" && one.group === group,
   )?.failover;
-  const trial = drawTrial(resolved, own, { ...label, failover });
+  const trial = drawTrial(input, share, { ...label, failover });
   const limitMs = Math.min(AGE_MAX_MS, Math.max(LIMIT_MIN_MS, findTimeLeft(state, plan.forMs)));
   const runsToEnd = isNeeded(label) && !label.endsInTime;
   return {
     trial: runsToEnd ? trial : { ...trial, limitMs },
     failover,
+    accepted,
     // With `failFast`, the command is to end as soon as a limit is over.
     leftMs: plan.failFast ? 0 : limitMs,
   };

@@ -77,15 +77,15 @@ const STATE: SearchState = {
 const createGate = (label: JobLabel | null, signatures = ["hang"]): Policy =>
   addReruns(offer(label), () => signatures.map(planReruns));
 
-test("the search and each defect get the same number of clusters", () => {
+test("the reruns of all defects together get a third of the clusters", () => {
   const gate = createGate(WALK, ["hang", "lost-writes"]);
   const others: ClusterState[] = [];
-  while (others.length < 9) others.push(toCluster(gate.next({ ...STATE, others })!, others.length));
+  while (others.length < 12) others.push(toCluster(gate.next({ ...STATE, others })!, others.length));
 
   expect(countBy(others, ({ job }) => job!.share)).toEqual({
-    usual: 3,
-    "reruns of hang": 3,
-    "reruns of lost-writes": 3,
+    usual: 8,
+    "reruns of hang": 2,
+    "reruns of lost-writes": 2,
   });
 });
 
@@ -120,7 +120,7 @@ test("a cluster stays with its subject unless another is far behind, and a new o
     return createGate(WALK).next({ ...STATE, records: [FAILED, walk], asking })!.label.share;
   };
 
-  expect([choose(9000, false), choose(11_000, false), choose(11_000, true)]).toEqual([
+  expect([choose(29_000, false), choose(31_000, false), choose(31_000, true)]).toEqual([
     "usual",
     "reruns of hang",
     "usual",

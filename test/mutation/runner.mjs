@@ -106,7 +106,7 @@ const listTestFiles = (mutatedFile) =>
  * This file remembers its results. They would hide its mutants and their coverage, and those of a
  * mutant would fail later tests. So each of its mutants gets new modules, and all of its tests.
  */
-const WITH_CACHE = "src/rerun/fisher.ts";
+const WITH_CACHE = "src/record/fisher.ts";
 
 const BUNDLE = "dist/test/mutation/tests.mjs";
 /** The folders of the simulated runs. Stryker removes its copy of the project, and this with it. */

@@ -64,7 +64,7 @@ test("each defect has its story and its line, the most harmful first", () => {
   ]);
 });
 
-test("failures with one signature are one defect, with the shortest story and the line of the first", () => {
+test("failures with one signature are one defect, with the story and the line of the shortest", () => {
   const long = failOtherwise("crash-01", "a node crashed", ["n2 killed.", "n1 exits."]);
   const all = [long, crashed, wrong].map(toCluster);
 
@@ -76,7 +76,7 @@ test("failures with one signature are one defect, with the shortest story and th
     story: ["1. n1 exits.", ""],
     text: crashed.findings[0]!.text,
     dir: crashed.dir,
-    command: long.command,
+    command: crashed.command,
     rerun: null,
     baseline: null,
   });
@@ -85,7 +85,7 @@ test("failures with one signature are one defect, with the shortest story and th
 test("reruns give stories and further defects, but add to no count", () => {
   const long = [toCluster(failOtherwise("crash-01", "a node crashed", ["1.", "2."]))];
   const reruns = { clusters, baselines: new Map() };
-  const { defects } = joinClusters(long, long, reruns);
+  const { defects } = joinClusters(long, long, { reruns });
 
   expect(defects).toMatchObject([
     { name: "crash-01", count: 1, trials: 5, dir: crashed.dir },

@@ -8,7 +8,7 @@ import {
   computeLuck,
   countPassesAgainstHalfFix,
   countPassesAgainstLuck,
-} from "../../src/rerun/fisher.js";
+} from "../../src/record/fisher.js";
 import { type DefectShape, listChangedVariables, type Version } from "../../src/rerun/reruns.js";
 import { listNeeds } from "../../src/rerun/target.js";
 import { rounds } from "../support/rounds.js";

@@ -1,0 +1,43 @@
+/** Adds what has become of the known defects of a test to its result. Pure. */
+
+import { formatCount, formatList } from "../../checker/base/text.js";
+import type { KnownDefect } from "../core/traits.js";
+import { nameDefect } from "../diagnosis/defects.js";
+import type { RunSummary } from "../record/cluster.js";
+import { countKnown } from "../record/triggers.js";
+import type { Conclusion } from "./conclusion.js";
+
+/**
+ * `conclusion` has judged without them already.
+ * @param runs those that have failed, with whichever defects
+ */
+export function addKnownDefects(
+  conclusion: Conclusion,
+  entries: readonly KnownDefect[],
+  runs: readonly RunSummary[],
+  trials: Parameters<typeof countKnown>[2],
+): Conclusion {
+  if (entries.length === 0) return conclusion;
+
+  const known = countKnown(entries, runs, trials);
+  const outline = { ...conclusion.outline, known };
+  if (conclusion.status !== "valid") return { ...conclusion, outline };
+
+  const hidden = {
+    what: known.map(({ defect, trigger }) => `other ${nameDefect(defect, trigger)}`),
+    why: "they would count as known",
+    isLargest: true,
+  };
+  const untested = [hidden, ...outline.untested];
+  const shown = known.filter(({ count }) => count > 0);
+  if (shown.length === 0) return { ...conclusion, outline: { ...outline, untested } };
+
+  const names = formatList(shown.map(({ defect, trigger }) => nameDefect(defect, trigger)));
+  const title = `no new defect, ${formatCount(shown.length, "known one")}`;
+  return {
+    ...conclusion,
+    verdict: "valid",
+    because: `Only known defects have shown: ${names}.`,
+    outline: { ...outline, title, nextStep: null, untested },
+  };
+}

@@ -1,0 +1,159 @@
+/**
+ * Divides the failures of a search into defects, by their signatures and their triggers. Pure.
+ *
+ * Each walk has only some traits, so the search is an experiment on them, and nothing need be rerun.
+ */
+
+import { minBy, partition, uniq } from "es-toolkit";
+import type { KnownDefect } from "../core/traits.js";
+import {
+  countTrials,
+  type Failure,
+  type KnownResult,
+  listDistinct,
+  type TrialCount,
+  type Trigger,
+} from "../diagnosis/defects.js";
+import { sortByHarm } from "../diagnosis/signature.js";
+import type { RunSummary } from "./cluster.js";
+import { computeLuck } from "./fisher.js";
+import { findKnown } from "./known.js";
+import type { SearchRecord } from "./records.js";
+import { selectClusters, type Weighed, type WeighedTrial, weighRecords } from "./weigh.js";
+
+/** A failure, and the run that has shown it. */
+export interface Sighting {
+  readonly run: RunSummary;
+  readonly failure: Failure;
+  /** Its position among the defects of that run. */
+  readonly place: number;
+}
+
+export const listSightings = (runs: readonly RunSummary[]): readonly Sighting[] =>
+  runs.flatMap((run) => listDistinct(run.findings).map((failure, place) => ({ run, failure, place })));
+
+/** The failures of one defect that the suite does not accept. */
+export interface FailureGroup {
+  readonly signature: string;
+  readonly trigger?: Trigger;
+  /** The triggers of the known defects and of the earlier groups with this signature. */
+  readonly without: readonly string[];
+  /** The number of trials on clusters that had had none of those. */
+  readonly trials: number;
+  readonly sightings: readonly Sighting[];
+}
+
+/** A trial that could have shown a certain signature. */
+interface Walk {
+  readonly traits: readonly string[];
+  readonly hasFailed: boolean;
+}
+
+/** Lists the new defects, the most harmful first. Reruns must not be among the records. */
+export function groupFailures(
+  records: readonly SearchRecord[],
+  known: readonly KnownDefect[] = [],
+): readonly FailureGroup[] {
+  const weighed = weighRecords(records);
+  const all = listSightings(listFailedRuns(weighed)).filter(({ failure }) => !findKnown(known, failure));
+  const avoided = weighed.trials.flatMap(({ record }) => record.avoids ?? []);
+
+  return sortByHarm(uniq(all.map(({ failure }) => failure.violation.signature))).flatMap((signature) => {
+    const given = known.flatMap(({ defect, trigger }) => (defect === signature ? (trigger ?? []) : []));
+    const walks = listWalks(weighed, signature).filter(({ traits }) => lacksAll(traits, given));
+    const triggers = findTriggers(walks, avoided);
+
+    // A failure belongs to the first trigger that it has had. The last group has those without any.
+    return [...triggers, undefined].flatMap((trigger, place) => {
+      const without = [...given, ...triggers.slice(0, place).map(({ trait }) => trait)];
+      const sightings = all.filter(
+        ({ failure: { violation, traits = [] } }) =>
+          violation.signature === signature && lacksAll(traits, without) && (!trigger || traits.includes(trigger.trait)),
+      );
+      const trials = weighed.trials.filter(({ record }) => lacksAll(record.traits ?? [], without)).length;
+      return sightings.length === 0 ? [] : { signature, trigger, without, trials, sightings };
+    });
+  });
+}
+
+const lacksAll = (traits: readonly string[], others: readonly string[]): boolean =>
+  !others.some((one) => traits.includes(one));
+
+const listFailedRuns = (weighed: Weighed): readonly RunSummary[] =>
+  selectClusters(weighed, "failed").flatMap(({ record }) => record.summary ?? []);
+
+/** Leaves out the trials that another defect has ended, and those after which a failure is passed over. */
+const listWalks = ({ trials }: Weighed, signature: string): readonly Walk[] =>
+  trials.flatMap((trial) => {
+    const { traits, accepted = [] } = trial.record;
+    const hasFailed = showsSignature(trial, signature);
+    const hasPassed = trial.worth === "counts" || trial.worth === "unchecked";
+    return traits && !accepted.includes(signature) && (hasFailed || hasPassed) ? { traits, hasFailed } : [];
+  });
+
+function showsSignature({ record, worth, cluster }: WeighedTrial, signature: string): boolean {
+  const own = cluster?.record.summary?.findings.filter(({ violation }) => violation.signature === signature);
+  if (cluster?.standing !== "failed" || !own?.length) return false;
+  if (cluster.record.whole === undefined) return worth === "shows-defect";
+  return own.some(({ trials }) => trials.includes(cluster.trials.indexOf(record)));
+}
+
+/** The chance that one look at the walks finds a trigger where there is none. A search looks many times. */
+const TRIGGER_RISK = 0.02;
+
+/** "Far more often": a trait that only makes a defect somewhat likelier would not keep it away. */
+const RATIO_MIN = 3;
+
+/**
+ * Takes the trait that explains the failures best, sets its walks aside, and asks again. Two triggers of one
+ * signature blur each other, so each must stand out from the walks that have none.
+ */
+function findTriggers(walks: readonly Walk[], avoided: readonly string[]): readonly Trigger[] {
+  const best = findUnlikeliest(walks, avoided);
+  if (best === undefined) return [];
+
+  const later = findTriggers(walks.filter(({ traits }) => !traits.includes(best.trait)), avoided);
+  const rest = later.at(-1)?.without ?? best.without;
+  const isFarMore = best.with.count * rest.trials >= RATIO_MIN * rest.count * best.with.trials;
+  return isFarMore ? [best, ...later] : [];
+}
+
+/**
+ * The trait whose failures luck explains least, unless it does explain them. The risk is divided among the
+ * traits. One that the search has `avoided` has passed that test, and stays until the counts speak against it.
+ */
+function findUnlikeliest(walks: readonly Walk[], avoided: readonly string[]): Trigger | undefined {
+  const count = (some: readonly Walk[]): TrialCount => ({
+    count: some.filter(({ hasFailed }) => hasFailed).length,
+    trials: some.length,
+  });
+  const compared = uniq(walks.flatMap(({ traits }) => traits)).map((trait) => {
+    const [having, lacking] = partition(walks, ({ traits }) => traits.includes(trait));
+    const [a, b] = [count(having), count(lacking)];
+    const luck = computeLuck({ hits: a.count, reruns: a.trials }, { hits: b.count, reruns: b.trials });
+    return { luck, trigger: { trait, with: a, without: b } };
+  });
+
+  const unlikely = compared.filter(
+    ({ luck, trigger }) => luck <= TRIGGER_RISK / (avoided.includes(trigger.trait) ? 1 : compared.length),
+  );
+  return minBy(unlikely, ({ luck }) => luck)?.trigger;
+}
+
+/** Counts each known defect in these runs, among the trials that have had its trigger. */
+export function countKnown(
+  known: readonly KnownDefect[],
+  runs: readonly RunSummary[],
+  trials: readonly { readonly traits?: readonly string[] }[],
+): readonly KnownResult[] {
+  return known.map((entry) => {
+    const own = listSightings(runs).filter(({ failure }) => findKnown(known, failure) === entry);
+    const { defect, trigger } = entry;
+    return {
+      ...entry,
+      count: own.reduce((sum, { run }) => sum + countTrials(run.findings, defect), 0),
+      trials: trials.filter(({ traits }) => trigger === undefined || traits?.includes(trigger)).length,
+      dir: own.find(({ run }) => run.dir !== null)?.run.dir ?? null,
+    };
+  });
+}
