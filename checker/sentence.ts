@@ -67,9 +67,13 @@ export function linkOpeningKey(text: string, key: string | null): Sentence {
   ]);
 }
 
-/** Capitalizes the first word, unless it is a name such as n2, and adds the full stop. */
-export function finishSentence([first = "", ...rest]: Sentence): Sentence {
-  const capitalize = (text: string): string => (/^[\w-]+\d/.test(text) ? text : capital(text));
+/** Capitalizes the first word, unless it is one of the `names` or looks like n2, and adds the full stop. */
+export function finishSentence(
+  [first = "", ...rest]: Sentence,
+  names: readonly string[] = [],
+): Sentence {
+  const capitalize = (text: string): string =>
+    /^[\w-]+\d/.test(text) || names.includes(text.split(/[ ,']/, 1)[0]!) ? text : capital(text);
   const isName = typeof first !== "string" && (first.kind === "node" || first.kind === "key");
   let opening = first;
   if (typeof first === "string") opening = capitalize(first);

@@ -3,11 +3,11 @@
  * library all show the same list of them. Pure.
  */
 
-import { describeTrait, type KnownDefect } from "../core/traits.js";
 import { uniqBy } from "es-toolkit";
 import { formatCount, formatNumber } from "../../checker/base/text.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import type { RerunCommand, RunConfig } from "../core/test-spec.js";
+import { describeTrait, type KnownDefect } from "../core/traits.js";
 import { capitalize, escapeInvisible } from "./format.js";
 import { MISSED_LIMIT } from "./signature.js";
 import { formatStory, type StoryText, tellStory } from "./story-text.js";
@@ -146,7 +146,11 @@ export function listDefects(run: DiagnosedRun, columns?: number): readonly Defec
 }
 
 /** All that is known about a defect. */
-interface DefectFacts extends Pick<Defect, "name" | "title" | "text" | "dir" | "count" | "trials" | "trigger" | "without"> {
+interface DefectFacts
+  extends Pick<
+    Defect,
+    "name" | "title" | "text" | "dir" | "count" | "trials" | "trigger" | "without"
+  > {
   /** The run whose trials its line repeats. */
   readonly run: Pick<RunConfig, "command" | "rerun">;
   /** Its position among the defects of that run. */
@@ -202,22 +206,29 @@ const describeWith = (trigger: string | undefined): string =>
   trigger === undefined ? "" : ` with ${describeTrait(trigger)}`;
 
 /** Tells a defect from the others with its signature, as in `lost-writes with a restart`. */
-export const nameDefect = (name: string, trigger: string | undefined): string => name + describeWith(trigger);
+export const nameDefect = (name: string, trigger: string | undefined): string =>
+  name + describeWith(trigger);
 
 /** Such as `lost-writes, in 11 of 14 trials with a restart (issue 12)`. */
 export function describeKnown(known: KnownResult): string {
   const { defect, trigger, note, count, trials } = known;
   const remark = note === undefined ? "" : ` (${note})`;
   if (trials < count) return `${nameDefect(defect, trigger)}, outside of the trials${remark}`;
-  if (trials === 0) return `${defect}${remark} could not show, because there was no trial${describeWith(trigger)}`;
+  if (trials === 0)
+    return `${defect}${remark} could not show, because there was no trial${describeWith(trigger)}`;
 
   const counted = `${defect}, in ${describeShare(known)}${describeWith(trigger)}${remark}`;
   return count > 0 ? counted : `${counted}. If it is fixed, remove it from known`;
 }
 
 /** The lines of YAML that accept the defects of a failed test, after those that it accepts already. */
-export function formatKnownBlock(known: readonly KnownDefect[], defects: readonly Defect[]): readonly string[] {
-  const added = defects.map(({ name, trigger }): KnownDefect => ({ defect: name, trigger: trigger?.trait }));
+export function formatKnownBlock(
+  known: readonly KnownDefect[],
+  defects: readonly Defect[],
+): readonly string[] {
+  const added = defects.map(
+    ({ name, trigger }): KnownDefect => ({ defect: name, trigger: trigger?.trait }),
+  );
   const entries = [...known, ...added].map(({ defect, trigger, note }) => {
     const fields = Object.entries({ defect, trigger, note: note && JSON.stringify(note) });
     return `  - { ${fields.flatMap(([name, value]) => (value ? `${name}: ${value}` : [])).join(", ")} }`;

@@ -2,7 +2,6 @@
  * The few facts about a verdict that `run`, `check` and `ci` print. The report has all the others.
  */
 
-import type { KnownResult } from "./defects.js";
 import { sortBy, uniqBy } from "es-toolkit";
 import { countEach } from "../../checker/base/lists.js";
 import { formatList, formatNumber } from "../../checker/base/text.js";
@@ -22,6 +21,7 @@ import { sumOutcomes } from "../../checker/run/tested.js";
 import { FAULT_KINDS } from "../../nemesis/fault-kinds.js";
 import type { RunConfig } from "../core/test-spec.js";
 import type { NextStep } from "./advice.js";
+import type { KnownResult } from "./defects.js";
 import { describeSubject, formatSubject } from "./describe.js";
 import { capitalize, truncate } from "./format.js";
 import { findNextStep } from "./next-step.js";
@@ -177,7 +177,7 @@ export function abbreviateList(items: readonly string[], columns: number): strin
     count === items.length
       ? formatList(items)
       : `${items.slice(0, count).join(", ")} and ${formatNumber(items.length - count)} more`;
-  let count = Math.min(items.length, columns);
+  let count = Math.min(items.length, Math.max(1, columns));
   while (count > 1 && format(count).length > columns) count--;
   return format(count);
 }

@@ -182,7 +182,10 @@ export function tellStory(shown: Shown, history: History, config: TestSpec | nul
     return {
       time: start.time,
       index: start.last,
-      faults: finishSentence([...(states.length > 0 ? states : [none]), trial!]),
+      faults: finishSentence(
+        [...(states.length > 0 ? states : [none]), trial!],
+        readRunRecord(history)?.nodes,
+      ),
       summary: `${changed} ${countWrites(own, hasRegisters ? "write" : "request")}`.trim(),
       events: listed,
       omitted: own.length - listed.length,

@@ -1,8 +1,9 @@
 import { expect, test } from "vitest";
 import { findEdgeCase } from "../../checker/edge-cases.js";
 import { judgeHistory } from "../../checker/judge.js";
+import { finishSentence } from "../../checker/sentence.js";
 import { explainFindings } from "../../src/diagnosis/diagnosis-text.js";
-import { joinTitles } from "../../src/diagnosis/outline.js";
+import { abbreviateList, joinTitles } from "../../src/diagnosis/outline.js";
 import { formatLogLines } from "../../src/diagnosis/story-text.js";
 import { diagnose } from "../../src/diagnosis/violations.js";
 import type { ReportInput } from "../../src/report/report.js";
@@ -259,4 +260,17 @@ test.each([
   const cut = begin("partition 1", { grudge, ...record });
   const run = recordRun([[WALK, cut, write("n1", "x", 1), read("n2", "x", null)]]);
   expect(print(run)).toContain(words);
+});
+
+test("a step that begins with the name of a node keeps its spelling", () => {
+  expect(
+    ["alpha cut off", "all faults end"].map((text) => finishSentence([text], ["alpha"])),
+  ).toEqual([
+    ["alpha cut off", "."],
+    ["All faults end", "."],
+  ]);
+});
+
+test("a list that has no room still names its first item", () => {
+  expect(abbreviateList(["deletes", "clocks"], -5)).toBe("deletes and 1 more");
 });
