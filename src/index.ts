@@ -26,6 +26,7 @@ export {
 export { defineTest, type Test } from "./config/test.js";
 export type { Endpoint } from "./core/endpoint.js";
 export type { RerunCommand, RunConfig } from "./core/test-spec.js";
+export type { KnownDefect } from "./core/traits.js";
 export { UsageError } from "./core/usage-error.js";
 export type { CustomOperation } from "./database/database-client.js";
 export {
@@ -63,8 +64,14 @@ export { rabbitmq } from "./database/known/rabbitmq.js";
 export { redis, valkey } from "./database/known/redis.js";
 export type { HttpRequest, HttpTemplate } from "./database/templates/http.js";
 export type { ReplyPattern } from "./database/templates/template.js";
-export type { KnownDefect } from "./core/traits.js";
-export type { Baseline, Defect, KnownResult, SuiteViolation, TrialCount, Trigger } from "./diagnosis/defects.js";
+export type {
+  Baseline,
+  Defect,
+  KnownResult,
+  SuiteViolation,
+  TrialCount,
+  Trigger,
+} from "./diagnosis/defects.js";
 export type { Score } from "./diagnosis/scorecard.js";
 export type { StoryText } from "./diagnosis/story-text.js";
 export type { Violation } from "./diagnosis/violations.js";

@@ -3,7 +3,6 @@
  * checked), the details of each test that did not pass, and notes on the whole suite.
  */
 
-import { describeKnown, formatKnownBlock } from "../diagnosis/defects.js";
 import { join, relative } from "node:path";
 import { addTo } from "../../checker/base/lists.js";
 import { wrap } from "../../checker/base/text.js";
@@ -12,6 +11,7 @@ import {
   listSituationLines,
   listUnreached,
 } from "../../checker/run/situations.js";
+import { describeKnown, formatKnownBlock } from "../diagnosis/defects.js";
 import { escapeInvisible } from "../diagnosis/format.js";
 import type { Outline } from "../diagnosis/outline.js";
 import { RUN_FILES } from "../directory/files.js";
@@ -78,10 +78,18 @@ export function formatTestResult(result: TestResult, style: Style, isVerbose = f
   if (isViolation && !isVerbose && outline && defects.length > 0) {
     const answers = indent(wrap(formatAnswers(outline.scorecard), style.columns - 2));
     const accepting = [
-      ...field("to accept", defects.every(({ trigger }) => trigger) ? ACCEPT : `${ACCEPT} ${HIDES_ALL}`),
+      ...field(
+        "to accept",
+        defects.every(({ trigger }) => trigger) ? ACCEPT : `${ACCEPT} ${HIDES_ALL}`,
+      ),
       ...formatKnownBlock(known, defects).map((line) => `             ${escapeInvisible(line)}`),
     ];
-    const shared = [...answers, ...remarks, ...(result.expected === "valid" ? accepting : []), ...nextStep];
+    const shared = [
+      ...answers,
+      ...remarks,
+      ...(result.expected === "valid" ? accepting : []),
+      ...nextStep,
+    ];
     return [heading, ...formatDefects(defects, shared)].join("\n");
   }
 

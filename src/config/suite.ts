@@ -2,8 +2,6 @@
  * A suite is a list of tests with shared defaults. All its problems are reported with their lines.
  */
 
-import { type KnownDefect, listPossibleTraits } from "../core/traits.js";
-import { isSignature } from "../diagnosis/signature.js";
 import { basename, dirname, extname, resolve } from "node:path";
 import { omit } from "es-toolkit";
 import * as z from "zod";
@@ -12,7 +10,9 @@ import { explainUnknownField, type Parsed } from "../core/fields.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import type { Origin, ResolvedTest, TestSource } from "../core/resolved-test.js";
 import type { SuiteTestReference } from "../core/test-spec.js";
+import { type KnownDefect, listPossibleTraits } from "../core/traits.js";
 import { requireValue, UsageError } from "../core/usage-error.js";
+import { isSignature } from "../diagnosis/signature.js";
 import type { DescribeField, Given, GivenOptions } from "../option.js";
 import { REFERENCE } from "../reference/reference.js";
 import { findLoadOptions } from "./further-tests.js";
@@ -52,7 +52,9 @@ const knownField = z
   .array(
     z.strictObject({
       /** Its name, as a failed test prints it, such as lost-writes. */
-      defect: z.string().refine(isSignature, "expected the name of a defect, as a failed test prints it"),
+      defect: z
+        .string()
+        .refine(isSignature, "expected the name of a defect, as a failed test prints it"),
       /** The trait without which a failure of that name is a new defect, such as restart. Default: none is new. */
       trigger: z.string().optional(),
       /** For people, such as the address of its issue. */
@@ -360,7 +362,10 @@ async function readSuite(given = ".") {
       scheduleFolder: cwd,
     };
     if (expected === "invalid" && test.known !== undefined) {
-      report(["tests", i, "known"], 'has no effect with "expected: invalid", which accepts any defect');
+      report(
+        ["tests", i, "known"],
+        'has no effect with "expected: invalid", which accepts any defect',
+      );
     }
     const locate = (entries: readonly KnownDefect[] | undefined, path: Path) =>
       (entries ?? []).map((entry, place) => ({ entry, path: [...path, "known", place] }));

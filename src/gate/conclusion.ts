@@ -1,21 +1,33 @@
 /** Tells the records of a search as one run. They may be those of one process, or of many parts. */
 
-import type { KnownDefect } from "../core/traits.js";
-import { acceptKnown } from "../record/known.js";
-import { groupFailures } from "../record/triggers.js";
-import { addKnownDefects } from "./known-defects.js";
-import { keepSettled, listTrialRecords, listClusterRecords, listEndedClusters, type SearchRecord } from "../record/records.js";
 import { partition } from "es-toolkit";
 import { formatCount } from "../../checker/base/text.js";
 import type { Remark } from "../../checker/run/run-record.js";
 import type { Validity } from "../../checker/verdict.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
+import type { KnownDefect } from "../core/traits.js";
 import { UNCOUNTED_MESSAGES } from "../core/trial.js";
 import type { ClusterRecord } from "../record/cluster.js";
-import { type JoinedClusters, joinClusters, joinReasons, type RerunResults, sumExcuses } from "../record/summary.js";
+import { acceptKnown } from "../record/known.js";
+import {
+  keepSettled,
+  listClusterRecords,
+  listEndedClusters,
+  listTrialRecords,
+  type SearchRecord,
+} from "../record/records.js";
+import {
+  type JoinedClusters,
+  joinClusters,
+  joinReasons,
+  type RerunResults,
+  sumExcuses,
+} from "../record/summary.js";
+import { groupFailures } from "../record/triggers.js";
 import { isOfReruns } from "../rerun/policy.js";
 import { judgeSearch, type SearchShare, type SearchVerdict } from "../search/evidence.js";
 import { findUntestedPromise } from "../search/shares.js";
+import { addKnownDefects } from "./known-defects.js";
 import { describeStrength } from "./strength.js";
 
 /** What a search is to show, as plain data. The file of results has it, so a merge needs no suite. */
@@ -59,8 +71,10 @@ export function describeScope(
 }
 
 /** @param records those of the search, without reruns */
-export const judgeScope = ({ shares, known }: SearchScope, records: readonly SearchRecord[]): SearchVerdict =>
-  judgeSearch(shares, records, acceptKnown(known));
+export const judgeScope = (
+  { shares, known }: SearchScope,
+  records: readonly SearchRecord[],
+): SearchVerdict => judgeSearch(shares, records, acceptKnown(known));
 
 /** Whether one of the clusters on which the verdict rests has run, so that there is something to tell. */
 export function canConclude(scope: SearchScope, all: readonly SearchRecord[]): boolean {
@@ -81,12 +95,18 @@ export function concludeSearch(
 ): Conclusion {
   const [ofReruns, records] = partition(all, isOfReruns);
   const reruns = { clusters: listClusterRecords(ofReruns), baselines };
-  const failed = listClusterRecords(records).flatMap(({ status, summary }) => (status === "invalid" && summary) || []);
+  const failed = listClusterRecords(records).flatMap(
+    ({ status, summary }) => (status === "invalid" && summary) || [],
+  );
   const trials = listTrialRecords(keepSettled(records));
   return addKnownDefects(joinSearch(scope, records, reruns), scope.known ?? [], failed, trials);
 }
 
-function joinSearch(scope: SearchScope, records: readonly SearchRecord[], reruns: RerunResults): Conclusion {
+function joinSearch(
+  scope: SearchScope,
+  records: readonly SearchRecord[],
+  reruns: RerunResults,
+): Conclusion {
   const verdict = judgeScope(scope, records);
   const clusters = listClustersInOrder(records);
   const deciding = listDeciding(verdict, records);
@@ -97,7 +117,11 @@ function joinSearch(scope: SearchScope, records: readonly SearchRecord[], reruns
   }
 
   const { known } = scope;
-  const asOneRun = joinClusters(clusters, deciding, { reruns, known, groups: groupFailures(keepSettled(records), known) });
+  const asOneRun = joinClusters(clusters, deciding, {
+    reruns,
+    known,
+    groups: groupFailures(keepSettled(records), known),
+  });
   const replaced = clusters.filter((one) => !deciding.includes(one) && one !== verdict.suspect);
   const notes = [...describeUndecided(replaced), ...(asOneRun.outline.notes ?? [])];
   const joined = {
@@ -132,7 +156,13 @@ export const leaveUnknown = (
   status: "unknown",
   verdict: "unknown",
   because,
-  outline: { ...joined.outline, title: "neither passed nor failed", reason: because, nextStep, untested: [] },
+  outline: {
+    ...joined.outline,
+    title: "neither passed nor failed",
+    reason: because,
+    nextStep,
+    untested: [],
+  },
 });
 
 /** Says how many of these clusters have no verdict, and why. Drawn tests are listed as not tested, and failed starts as excused. */

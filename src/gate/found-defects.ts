@@ -1,21 +1,21 @@
 /** Follows the records of a gate, and prepares and saves the reruns of each defect that they show. */
 
 import { groupBy } from "es-toolkit";
-import type { KnownDefect } from "../core/traits.js";
-import { findKnown } from "../record/known.js";
-import { groupFailures, listSightings } from "../record/triggers.js";
-import { isOfReruns, describeDefect, type RerunPlan } from "../rerun/policy.js";
 import { readRecordedTest, restoreRecorded } from "../config/recorded.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
+import type { KnownDefect } from "../core/traits.js";
 import { requireValue } from "../core/usage-error.js";
 import { MISSED_LIMIT } from "../diagnosis/signature.js";
 import { describeRunError } from "../harness/worker.js";
 import type { RunSummary } from "../record/cluster.js";
+import { findKnown } from "../record/known.js";
 import { listClusterRecords, type SearchRecord } from "../record/records.js";
 import { locateFailure, type RerunResults } from "../record/summary.js";
+import { groupFailures, listSightings } from "../record/triggers.js";
 import { findBaseline } from "../rerun/baseline.js";
 import { describeMeasured } from "../rerun/confirm.js";
 import { openRerunFile, type RerunFile, type RerunFileOptions } from "../rerun/log-file.js";
+import { describeDefect, isOfReruns, type RerunPlan } from "../rerun/policy.js";
 import { createTarget } from "../rerun/target.js";
 import type { ClusterState } from "../search/policy.js";
 
@@ -42,15 +42,25 @@ export class FoundDefects {
   /** The reruns of a defect belong to the first run with trials that has shown it. */
   update(records: readonly SearchRecord[], clusters: readonly ClusterState[]): void {
     const { known } = this.#options;
-    const groups = groupFailures(records.filter((record) => !isOfReruns(record)), known);
-    const reruns = listClusterRecords(records.filter(isOfReruns)).flatMap(({ summary }) => summary ?? []);
+    const groups = groupFailures(
+      records.filter((record) => !isOfReruns(record)),
+      known,
+    );
+    const reruns = listClusterRecords(records.filter(isOfReruns)).flatMap(
+      ({ summary }) => summary ?? [],
+    );
     const further = listSightings(reruns).filter(({ failure }) => !findKnown(known, failure));
     const bySignature = groupBy(further, ({ failure }) => failure.violation.signature);
     for (const { signature } of groups) delete bySignature[signature];
 
-    for (const sightings of [...groups.map((group) => group.sightings), ...Object.values(bySignature)]) {
+    for (const sightings of [
+      ...groups.map((group) => group.sightings),
+      ...Object.values(bySignature),
+    ]) {
       const { signature } = sightings[0]!.failure.violation;
-      const runs = sightings.map(({ run }) => run).filter(({ rerun, dir }) => rerun && dir !== null);
+      const runs = sightings
+        .map(({ run }) => run)
+        .filter(({ rerun, dir }) => rerun && dir !== null);
       const [first] = runs;
       const isOpen = runs.some(({ dir }) => this.#files.has(locateFailure(dir, signature)));
       if (first === undefined || isOpen || signature === MISSED_LIMIT) continue;
@@ -81,7 +91,12 @@ export class FoundDefects {
 
       const restored = restoreRecorded(resolved.loaded, recorded);
       const target = createTarget(requireValue(restored, "cannot repeat the run:"), run, signature);
-      return openRerunFile({ ...this.#options, dir, target, repeats: locateFailure(dir, signature) });
+      return openRerunFile({
+        ...this.#options,
+        dir,
+        target,
+        repeats: locateFailure(dir, signature),
+      });
     } catch (error) {
       warning(`${signature} gets no reruns: ${describeRunError(error)}`);
       return null;

@@ -24,9 +24,14 @@ export function formatAnnotations(
       return annotate("warning", name, [heading, ...before]);
     }
     const annotateAll = (level: string, notices: readonly Notice[]): readonly string[] =>
-      notices.map(({ defect, lines }) => annotate(level, defect === null ? name : `${name}: ${defect}`, lines));
+      notices.map(({ defect, lines }) =>
+        annotate(level, defect === null ? name : `${name}: ${defect}`, lines),
+      );
     const last = attempts.at(-1)!;
-    return [...annotateAll("error", listNotices(last)), ...annotateAll("notice", listKnownNotices(last))];
+    return [
+      ...annotateAll("error", listNotices(last)),
+      ...annotateAll("notice", listKnownNotices(last)),
+    ];
   });
 }
 

@@ -20,12 +20,14 @@ export function listDetours(
 ): Required<Pick<JobLabel, "avoids" | "accepted">> {
   const groups = groupFailures(records, known);
   const needingNoFault = groups.filter(
-    ({ trigger, sightings }) => !trigger && sightings.some(({ failure }) => failure.proofFaults.length === 0),
+    ({ trigger, sightings }) =>
+      !trigger && sightings.some(({ failure }) => failure.proofFaults.length === 0),
   );
   return {
-    avoids: uniq([...known.map(({ trigger }) => trigger), ...groups.map(({ trigger }) => trigger?.trait)]).filter(
-      (trait) => trait !== undefined,
-    ),
+    avoids: uniq([
+      ...known.map(({ trigger }) => trigger),
+      ...groups.map(({ trigger }) => trigger?.trait),
+    ]).filter((trait) => trait !== undefined),
     accepted: uniq([
       ...known.flatMap(({ defect, trigger }) => (trigger === undefined ? defect : [])),
       ...needingNoFault.map(({ signature }) => signature),
@@ -50,14 +52,16 @@ export function chooseJobAround(
   if (avoids.length === 0 || isDue || isFull) return usual;
 
   const isPossible = (share: SubjectShare): boolean =>
-    "draw" in share || avoidTraits(share.resolved, avoids).shares.some(({ name }) => name === share.own.name);
+    "draw" in share ||
+    avoidTraits(share.resolved, avoids).shares.some(({ name }) => name === share.own.name);
   const shares = state.shares.map((share) => (isPossible(share) ? share : { ...share, share: 0 }));
   const around = chooseJob({ ...state, shares });
   if (around === null) return usual;
 
   // A restart in one walk can lose what the next one reads, so a cluster lacks a trait for its whole life.
   const isTainted = listTrialRecords(state.records).some(
-    ({ cluster, traits = [] }) => cluster === asking?.number && avoids.some((one) => traits.includes(one)),
+    ({ cluster, traits = [] }) =>
+      cluster === asking?.number && avoids.some((one) => traits.includes(one)),
   );
   return isTainted ? null : { ...around, avoids, accepted: usual.accepted };
 }

@@ -21,19 +21,19 @@ export function formatJunit(
   const unjudged = [
     ...results.flatMap(({ name, attempts }) =>
       listKnownNotices(attempts.at(-1)!).map(
-        ({ defect, title }) => xml`<testcase classname="${suite}" name="${name}: ${defect}"><skipped message="${title}"/></testcase>\n`,
+        ({ defect, title }) =>
+          xml`<testcase classname="${suite}" name="${name}: ${defect}"><skipped message="${title}"/></testcase>\n`,
       ),
     ),
-    ...skipped.map((name) => xml`<testcase classname="${suite}" name="${name}"><skipped/></testcase>\n`),
+    ...skipped.map(
+      (name) => xml`<testcase classname="${suite}" name="${name}"><skipped/></testcase>\n`,
+    ),
   ];
   const count = (outcome: TestResult["outcome"]): number =>
     ended.filter(({ result }) => result.outcome === outcome).length;
   const seconds = formatSeconds(results.flatMap(({ attempts }) => attempts));
   const counts = xml`tests="${ended.length + unjudged.length}" failures="${count("fail")}" errors="${count("unknown")}" skipped="${unjudged.length}" time="${seconds}"`;
-  const cases = [
-    ...ended.map((one) => formatTestCase(suite, one, describe)),
-    ...unjudged,
-  ];
+  const cases = [...ended.map((one) => formatTestCase(suite, one, describe)), ...unjudged];
   const { markup } = xml`<?xml version="1.0" encoding="UTF-8"?>
 <testsuites name="kvtest" ${counts}>
 <testsuite name="${suite}" ${counts}>

@@ -1,10 +1,10 @@
 /** Joins the results that the parts of a suite, a campaign or reruns have written. It runs nothing. */
 
-import { hasOnlyKnown } from "../record/known.js";
 import { maxBy } from "es-toolkit";
 import { quoteArgument } from "../core/quote-argument.js";
 import { UsageError } from "../core/usage-error.js";
 import { describeLeftOut, findParts, type LeftOut, listGaps } from "../record/choose-parts.js";
+import { hasOnlyKnown } from "../record/known.js";
 import { findChangeSince } from "../record/program-state.js";
 import {
   joinSearches,
@@ -92,7 +92,9 @@ function mergeTest(
   const searches = files.flatMap((file) => file.searches.filter((one) => one.test === test.name));
   const records = joinSearches(searches.map(selectEvidence));
   const clusters = listClusterRecords(records);
-  const hasViolation = clusters.some((one) => one.status === "invalid" && !hasOnlyKnown(searches[0]!.scope.known ?? [], one));
+  const hasViolation = clusters.some(
+    (one) => one.status === "invalid" && !hasOnlyKnown(searches[0]!.scope.known ?? [], one),
+  );
   if (clusters.length === 0 || (results.length === 0 && !hasViolation)) return results;
 
   const lastAttempts = results.map(({ attempts }) => attempts.at(-1)!);
@@ -126,6 +128,8 @@ function selectEvidence({ records, wasRetried }: RecordedSearch): readonly Searc
 const listBaselines = (attempts: readonly Attempt[]): RerunResults["baselines"] =>
   new Map(
     attempts.flatMap(({ defects, violations }) =>
-      defects.map(({ name, baseline }, i) => [locateFailure(violations[i]!.dir, name), baseline] as const),
+      defects.map(
+        ({ name, baseline }, i) => [locateFailure(violations[i]!.dir, name), baseline] as const,
+      ),
     ),
   );

@@ -3,10 +3,16 @@
  * message of `toBeValid` all show these notices. Pure.
  */
 
-import { describeKnown, nameDefect, type Defect, describeBaseline, describeCount } from "../diagnosis/defects.js";
 import { join, relative } from "node:path";
 import { wrap } from "../../checker/base/text.js";
 import { ADVICE } from "../diagnosis/advice.js";
+import {
+  type Defect,
+  describeBaseline,
+  describeCount,
+  describeKnown,
+  nameDefect,
+} from "../diagnosis/defects.js";
 import { capitalize, escapeInvisible, truncate } from "../diagnosis/format.js";
 import { PLAIN_COLUMNS } from "../diagnosis/story-text.js";
 import { RUN_FILES } from "../directory/files.js";
@@ -54,7 +60,11 @@ function describeDefect(defect: Defect): Notice {
     ...(dir === null ? [] : [`report: ${relative(".", join(dir, RUN_FILES.report))}`]),
     `reproduce: ${command}`,
   ];
-  return { defect: nameDefect(name, defect.trigger?.trait), title: escapeInvisible(title), lines: lines.map(escapeInvisible) };
+  return {
+    defect: nameDefect(name, defect.trigger?.trait),
+    title: escapeInvisible(title),
+    lines: lines.map(escapeInvisible),
+  };
 }
 
 function describeReason(attempt: EndedAttempt): Notice {

@@ -4,16 +4,22 @@
  * `search/next-job.ts` chooses the share that runs next, and `search/evidence.ts` says what the records prove.
  */
 
-import { selectClusters, weighRecords } from "../record/weigh.js";
 import type { KnownDefect } from "../core/traits.js";
 import { acceptKnown } from "../record/known.js";
-import { groupFailures } from "../record/triggers.js";
-import { chooseJobAround } from "./go-around.js";
 import { isNeeded } from "../record/trial.js";
+import { groupFailures } from "../record/triggers.js";
+import { selectClusters, weighRecords } from "../record/weigh.js";
 import { listLacks, nameLack, waive } from "../search/evidence.js";
 import { findOvertime } from "../search/overtime.js";
-import { countProgress, findTimeLeft, type Policy, type SearchProgress, type SearchState } from "../search/policy.js";
+import {
+  countProgress,
+  findTimeLeft,
+  type Policy,
+  type SearchProgress,
+  type SearchState,
+} from "../search/policy.js";
 import { createJob, describeShares, type SharePlan } from "../search/share-jobs.js";
+import { chooseJobAround } from "./go-around.js";
 
 export interface GatePlan extends SharePlan {
   /** Whether each cluster is the only one that the database can have. Default: no. */
@@ -31,7 +37,11 @@ export const createGatePolicy = (plan: GatePlan): Policy => ({
 
     const { shares, known = [], isCampaign: goesOn } = plan;
     const judge = acceptKnown(known);
-    const label = chooseJobAround({ ...describeShares(plan, state), shares, judge, goesOn }, state.asking, known);
+    const label = chooseJobAround(
+      { ...describeShares(plan, state), shares, judge, goesOn },
+      state.asking,
+      known,
+    );
     return label && createJob(label, plan, state);
   },
 
@@ -47,12 +57,19 @@ export const createGatePolicy = (plan: GatePlan): Policy => ({
 });
 
 /** What a pass could do without is still missing while a cluster tries it once more. */
-export function describeProgress({ shares, forMs, known }: GatePlan, state: SearchState): SearchProgress {
+export function describeProgress(
+  { shares, forMs, known }: GatePlan,
+  state: SearchState,
+): SearchProgress {
   const tried = state.others.flatMap(({ job }) => (job && isNeeded(job) ? job.share : []));
   const lacks = listLacks(shares, state.records, acceptKnown(known)).filter(
     (lack) => waive(lack) === null || tried.includes(lack.share),
   );
-  const progress = { ...countProgress(state, forMs), defects: groupFailures(state.records, known).length, missing: [...new Set(lacks.map(nameLack))] };
+  const progress = {
+    ...countProgress(state, forMs),
+    defects: groupFailures(state.records, known).length,
+    missing: [...new Set(lacks.map(nameLack))],
+  };
 
   const hasFailed = progress.defects > 0;
   // After a failure, only the first trial of each share is still due.

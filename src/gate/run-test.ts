@@ -1,11 +1,5 @@
 /** Runs one test of a suite, as a search or on a single cluster, and decides its outcome. */
 
-import { addTraits, hasOnlyKnown } from "../record/known.js";
-import { isReadBack, type TrialReport } from "../core/trial.js";
-import { findSign } from "../search/cluster.js";
-import { ENDED_BY_KNOWN } from "../search/evidence.js";
-import { addKnownDefects } from "./known-defects.js";
-import { judgeScope, leaveUnknown, type Conclusion, concludeSearch, describeScope } from "./conclusion.js";
 import { mkdirSync } from "node:fs";
 import { basename, join, relative } from "node:path";
 import { listSubjects } from "../config/further-tests.js";
@@ -15,6 +9,7 @@ import { needsLoad } from "../core/expectation.js";
 import { completeObserver, type RunObserver } from "../core/observer.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import { hideInCommand } from "../core/secrets.js";
+import { isReadBack, type TrialReport } from "../core/trial.js";
 import { UsageError } from "../core/usage-error.js";
 import { updateLatestLink } from "../directory/create-run.js";
 import { CLUSTERS_DIR } from "../directory/files.js";
@@ -22,20 +17,43 @@ import type { RunControls } from "../harness/run-controls.js";
 import { describeRunError } from "../harness/worker.js";
 import { addSlowWalks } from "../plan/repeat-walk.js";
 import { blamesDefinition, isAbandonedWait } from "../record/cluster.js";
-import { keepSettled, listClusterRecords, listTrialRecords, type SearchRecord } from "../record/records.js";
+import { addTraits, hasOnlyKnown } from "../record/known.js";
+import {
+  keepSettled,
+  listClusterRecords,
+  listTrialRecords,
+  type SearchRecord,
+} from "../record/records.js";
 import { joinClusters, summarizeRun } from "../record/summary.js";
 import { isOfReruns, NO_TAKEOVER } from "../rerun/policy.js";
 import type { FinishedRun } from "../run/result.js";
+import { findSign } from "../search/cluster.js";
+import { ENDED_BY_KNOWN } from "../search/evidence.js";
 import type { SearchProgress } from "../search/policy.js";
 import { recoverRecords } from "../search/resume.js";
 import { runSearch, type SearchOptions } from "../search/search.js";
 import { joinShares } from "../search/shares.js";
 import { limitJobs, type Runner } from "../search/workers.js";
+import {
+  type Conclusion,
+  concludeSearch,
+  describeScope,
+  judgeScope,
+  leaveUnknown,
+} from "./conclusion.js";
 import { FoundDefects } from "./found-defects.js";
+import { addKnownDefects } from "./known-defects.js";
 import { createGatePolicy, describeProgress, type GatePlan } from "./policy.js";
 import type { SelectedSuite, SelectedTest } from "./select-tests.js";
 import type { SuiteFile, SuiteLine } from "./suite-file.js";
-import { type Attempt, countsIfInterrupted, decideOutcome, describeFailedAttempt, shouldRetry, type TestResult } from "./test-result.js";
+import {
+  type Attempt,
+  countsIfInterrupted,
+  decideOutcome,
+  describeFailedAttempt,
+  shouldRetry,
+  type TestResult,
+} from "./test-result.js";
 import { addReruns, leaveOutReruns } from "./with-reruns.js";
 
 export interface TestControls extends Pick<SearchOptions, "out" | "failFast" | "observer"> {
@@ -258,7 +276,10 @@ async function runAlone(
     },
   };
 
-  const ended = await run({ ...resolved, written }, { observer, ...(known.length > 0 && { failFast: false }) });
+  const ended = await run(
+    { ...resolved, written },
+    { observer, ...(known.length > 0 && { failFast: false }) },
+  );
   const { status, because } = ended.verdict;
   const ofSlowCopies = reports.slice(resolved.written?.length ?? Infinity);
   if (status === "valid" && ofSlowCopies.some(({ end }) => end === "stalled")) {
@@ -268,7 +289,10 @@ async function runAlone(
   const summary = addTraits(summarizeRun(ended), reports, true);
   const only = { status, because, summary };
   const joined = { ...joinClusters([only], [only], { known }), status, because };
-  const isTested = reports.length > 0 && reports.every(({ end }) => isReadBack(end)) && findSign(ended) === null;
-  const accepted = isTested ? { ...joined, status: "valid" as const } : leaveUnknown(joined, ENDED_BY_KNOWN);
+  const isTested =
+    reports.length > 0 && reports.every(({ end }) => isReadBack(end)) && findSign(ended) === null;
+  const accepted = isTested
+    ? { ...joined, status: "valid" as const }
+    : leaveUnknown(joined, ENDED_BY_KNOWN);
   return addKnownDefects(hasOnlyKnown(known, only) ? accepted : joined, known, [summary], reports);
 }

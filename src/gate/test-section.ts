@@ -1,7 +1,5 @@
 /** Renders one test on the page of its suite: its answers and its defects, and then all that it has tried. */
 
-import { describeKnown, type KnownResult, listDistinct, type Defect, describeBaseline, describeCount, labelDefect } from "../diagnosis/defects.js";
-import { findKnown, hasOnlyKnown } from "../record/known.js";
 import { existsSync } from "node:fs";
 import { join, relative } from "node:path";
 import { formatCount, formatDuration } from "../../checker/base/text.js";
@@ -9,9 +7,19 @@ import type { Untested } from "../../checker/run/completion.js";
 import { describeExcuse } from "../../checker/run/excuses.js";
 import { describeReached } from "../../checker/run/situations.js";
 import { ADVICE } from "../diagnosis/advice.js";
+import {
+  type Defect,
+  describeBaseline,
+  describeCount,
+  describeKnown,
+  type KnownResult,
+  labelDefect,
+  listDistinct,
+} from "../diagnosis/defects.js";
 import { capitalize } from "../diagnosis/format.js";
 import type { Score } from "../diagnosis/scorecard.js";
 import { listParagraphs } from "../diagnosis/story-text.js";
+import { findKnown, hasOnlyKnown } from "../record/known.js";
 import { type Content, type Html, html } from "../report/chart/html.js";
 import { renderVerdictIcon } from "../report/chart/verdict-icon.js";
 import { type RenderHeading, renderCoverageOfRuns } from "../report/coverage-section.js";
@@ -133,7 +141,9 @@ async function renderSearch(test: ShownTest): Promise<Html> {
   const has = (wanted: string): boolean => lanes.some(({ cluster }) => cluster.status === wanted);
   const notes = [
     "Each lane is a cluster, and each bar a trial in the colour of its mix. Pale parts are the start and the last checks.",
-    lanes.some((lane) => markLane(lane, test).isNew) ? " ✕ names the defects of a cluster, and links to them." : "",
+    lanes.some((lane) => markLane(lane, test).isNew)
+      ? " ✕ names the defects of a cluster, and links to them."
+      : "",
     has("unknown") ? " ? marks a cluster without a verdict." : "",
   ];
   return html`<div class="search">${renderHeading("The search")}<p class="note">${notes}</p>
@@ -148,7 +158,10 @@ function markLane({ cluster }: Lane, { id, result, pageDir }: ShownTest): LaneMa
   const places = listDistinct(findings)
     .filter((failure) => !findKnown(known, failure))
     .map(({ violation, traits = [] }) =>
-      defects.findIndex(({ name, trigger }) => name === violation.signature && (!trigger || traits.includes(trigger.trait))),
+      defects.findIndex(
+        ({ name, trigger }) =>
+          name === violation.signature && (!trigger || traits.includes(trigger.trait)),
+      ),
     )
     .filter((place) => place >= 0)
     .toSorted((a, b) => a - b);

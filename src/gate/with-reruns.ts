@@ -29,7 +29,11 @@ export const addReruns = (search: Policy, listPlans: () => readonly RerunPlan[])
       ({ forMs }) => findTrialTime(state, forMs) >= TRIAL_MIN_MS,
     );
     const offers = [
-      { job: search.next(leaveOutReruns(state)), isOwn: (label: JobLabel) => !isRerun(label), share: 2 },
+      {
+        job: search.next(leaveOutReruns(state)),
+        isOwn: (label: JobLabel) => !isRerun(label),
+        share: 2,
+      },
       ...plans.map((plan) => ({
         job: createRerunPolicy(plan).next(state),
         isOwn: ({ share }: JobLabel) => share === nameRerunShare(plan),
@@ -45,7 +49,9 @@ export const addReruns = (search: Policy, listPlans: () => readonly RerunPlan[])
     const isOver = listPlans().every(({ forMs }) => findTrialTime(state, forMs) < TRIAL_MIN_MS);
     const behind = minBy(
       possible,
-      ({ job, isOwn, share }) => (measureUse(state, isOwn) + USUAL_TRIAL_MS) / share + (needsStart(job) ? USUAL_TRIAL_MS : 0),
+      ({ job, isOwn, share }) =>
+        (measureUse(state, isOwn) + USUAL_TRIAL_MS) / share +
+        (needsStart(job) ? USUAL_TRIAL_MS : 0),
     );
     return (isOver ? possible[0] : behind)?.job ?? null;
   },

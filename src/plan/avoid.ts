@@ -1,10 +1,6 @@
 /** The shares of a search that goes around some traits. Pure. */
 
-import {
-  COMPETING_CLIENTS,
-  LONG_ABSENCE,
-  listTraitsOfEffect,
-} from "../core/traits.js";
+import { COMPETING_CLIENTS, LONG_ABSENCE, listTraitsOfEffect } from "../core/traits.js";
 import { POWER_FAILURE, SLOW_DISK } from "../core/trial.js";
 import type { PlanInput } from "./cast.js";
 import { LOAD, listShares, type Share } from "./shares.js";
@@ -22,7 +18,10 @@ export function avoidTraits(
 ): { readonly input: PlanInput; readonly shares: readonly Share[] } {
   const isAvoided = (effect: string): boolean =>
     listTraitsOfEffect(effect).some((trait) => traits.includes(trait));
-  const dropped = [...(isAvoided(POWER_FAILURE) ? ["damage"] : []), ...(isAvoided(SLOW_DISK) ? ["disk"] : [])];
+  const dropped = [
+    ...(isAvoided(POWER_FAILURE) ? ["damage"] : []),
+    ...(isAvoided(SLOW_DISK) ? ["disk"] : []),
+  ];
 
   const { test } = input;
   const faults = test.nemesis.faults.filter((kind) => !isAvoided(kind) && !dropped.includes(kind));

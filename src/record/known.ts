@@ -39,7 +39,9 @@ export function hasOnlyKnown(
   { status, summary }: Pick<ClusterRecord, "status" | "summary">,
 ): boolean {
   const findings = summary?.findings ?? [];
-  return status === "invalid" && findings.length > 0 && findings.every((one) => findKnown(known, one));
+  return (
+    status === "invalid" && findings.length > 0 && findings.every((one) => findKnown(known, one))
+  );
 }
 
 export const acceptKnown =

@@ -60,7 +60,12 @@ const summary = z.object({
   proven: validity,
   outline: outlineSchema,
   findings: z.array(
-    z.object({ violation: violationSchema, signatures: texts, text: storyTextSchema, traits: texts.optional() }),
+    z.object({
+      violation: violationSchema,
+      signatures: texts,
+      text: storyTextSchema,
+      traits: texts.optional(),
+    }),
   ),
   trials: count,
   hasRecovered: z.boolean(),
@@ -110,7 +115,11 @@ const shares = z.array(z.object({ name: z.string(), subject: z.string(), effects
 export const lineSchema = z.discriminatedUnion("kind", [
   ...RECORD_SCHEMAS,
   z.object({ kind: z.literal("end") }),
-  z.object({ kind: z.literal("search"), test: z.string(), scope: z.object({ shares, known: z.array(known).optional() }) }),
+  z.object({
+    kind: z.literal("search"),
+    test: z.string(),
+    scope: z.object({ shares, known: z.array(known).optional() }),
+  }),
   z.object({
     kind: z.literal("result"),
     result: z.object({

@@ -1,10 +1,6 @@
 /** What a search keeps of each run, and how it tells several runs as one. */
 
 import { groupBy, sortBy, sumBy, uniqBy } from "es-toolkit";
-import type { KnownDefect } from "../core/traits.js";
-import { findKnown } from "./known.js";
-import { measureStory, explainDefect, type JudgedCluster } from "./stories.js";
-import { type FailureGroup, listSightings, type Sighting } from "./triggers.js";
 import { formatCount, formatNumber } from "../../checker/base/text.js";
 import { findDetails } from "../../checker/checks.js";
 import type { Untested } from "../../checker/run/completion.js";
@@ -15,14 +11,27 @@ import { sumOutcomes } from "../../checker/run/tested.js";
 import type { Validity } from "../../checker/verdict.js";
 import { judgeWithoutLimits } from "../check/limits.js";
 import { chooseCommand } from "../core/test-spec.js";
-import { type Baseline, countTrials, createDefect, type Defect, describeDefects, listDistinct, type SuiteViolation, summarizeFailure } from "../diagnosis/defects.js";
+import type { KnownDefect } from "../core/traits.js";
+import {
+  type Baseline,
+  countTrials,
+  createDefect,
+  type Defect,
+  describeDefects,
+  listDistinct,
+  type SuiteViolation,
+  summarizeFailure,
+} from "../diagnosis/defects.js";
 import { describeLogged, joinTitles, type Outline, outlineVerdict } from "../diagnosis/outline.js";
 import { joinWorkloads } from "../diagnosis/scorecard.js";
 import { sortByHarm } from "../diagnosis/signature.js";
 import { countTabulated } from "../diagnosis/trial-table.js";
 import type { FinishedRun } from "../run/result.js";
 import type { ClusterRecord, RunSummary } from "./cluster.js";
+import { findKnown } from "./known.js";
 import { listEndedClusters, type SearchRecord } from "./records.js";
+import { explainDefect, type JudgedCluster, measureStory } from "./stories.js";
+import { type FailureGroup, listSightings, type Sighting } from "./triggers.js";
 
 export function summarizeRun(run: FinishedRun): RunSummary {
   const { dir, config, verdict, violations } = run;
@@ -78,7 +87,8 @@ export interface RerunResults {
 }
 
 /** The folder in which the reruns of a failure are saved. */
-export const locateFailure = (dir: string | null, signature: string): string => `${dir}/${signature}`;
+export const locateFailure = (dir: string | null, signature: string): string =>
+  `${dir}/${signature}`;
 
 /** How the failures of a test are told apart. */
 interface Grouping {
@@ -188,7 +198,9 @@ function findDefects(
   failed: readonly RunSummary[],
   { reruns = { clusters: [], baselines: new Map() }, known = [], groups }: Grouping,
 ): readonly FoundDefect[] {
-  const judged = listSummaries([...all, ...reruns.clusters].filter((one) => one.status !== "unknown"));
+  const judged = listSummaries(
+    [...all, ...reruns.clusters].filter((one) => one.status !== "unknown"),
+  );
   const trials = sumBy(listSummaries(all), (run) => run.trials);
   const groupBySignature = (runs: readonly RunSummary[]): readonly FailureGroup[] => {
     const unknown = listSightings(runs).filter(({ failure }) => !findKnown(known, failure));
@@ -212,17 +224,32 @@ function findDefects(
       (one) => measureStory(one.failure.text),
     ])[0]!;
     const { run, failure, place } = chosen;
-    const repeated = reruns.clusters.filter(({ first }) => (first?.repeats ?? locate(chosen)) === locate(chosen));
+    const repeated = reruns.clusters.filter(
+      ({ first }) => (first?.repeats ?? locate(chosen)) === locate(chosen),
+    );
     const telling = [run, ...listSummaries(repeated)];
     const compared = judged.filter(
-      (one) => one.findings.length === 0 || telling.includes(one) || sightings.some((own) => own.run === one),
+      (one) =>
+        one.findings.length === 0 ||
+        telling.includes(one) ||
+        sightings.some((own) => own.run === one),
     );
 
     const defect = createDefect({
       name,
-      ...explainDefect(name, compared.map(toJudgedCluster), telling.map(({ dir }) => dir)),
-      count: counted.includes(group) ? sumBy(sightings, (one) => countTrials(one.run.findings, name)) : 0,
-      trials: sightings.every((one) => one.run.trials === 0) ? 0 : without.length > 0 ? group.trials : trials,
+      ...explainDefect(
+        name,
+        compared.map(toJudgedCluster),
+        telling.map(({ dir }) => dir),
+      ),
+      count: counted.includes(group)
+        ? sumBy(sightings, (one) => countTrials(one.run.findings, name))
+        : 0,
+      trials: sightings.every((one) => one.run.trials === 0)
+        ? 0
+        : without.length > 0
+          ? group.trials
+          : trials,
       ...(trigger && { trigger }),
       ...(without.length > 0 && { without }),
       run,
@@ -233,7 +260,9 @@ function findDefects(
   };
 
   const names = sortByHarm([...counted, ...further].map(({ signature }) => signature));
-  return sortBy([...counted, ...further], [({ signature }) => names.indexOf(signature)]).map(describe);
+  return sortBy([...counted, ...further], [({ signature }) => names.indexOf(signature)]).map(
+    describe,
+  );
 }
 
 export const toJudgedCluster = ({ dir, logForms, findings }: RunSummary): JudgedCluster => ({

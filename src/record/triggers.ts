@@ -30,7 +30,9 @@ export interface Sighting {
 }
 
 export const listSightings = (runs: readonly RunSummary[]): readonly Sighting[] =>
-  runs.flatMap((run) => listDistinct(run.findings).map((failure, place) => ({ run, failure, place })));
+  runs.flatMap((run) =>
+    listDistinct(run.findings).map((failure, place) => ({ run, failure, place })),
+  );
 
 /** The failures of one defect that the suite does not accept. */
 export interface FailureGroup {
@@ -55,25 +57,35 @@ export function groupFailures(
   known: readonly KnownDefect[] = [],
 ): readonly FailureGroup[] {
   const weighed = weighRecords(records);
-  const all = listSightings(listFailedRuns(weighed)).filter(({ failure }) => !findKnown(known, failure));
+  const all = listSightings(listFailedRuns(weighed)).filter(
+    ({ failure }) => !findKnown(known, failure),
+  );
   const avoided = weighed.trials.flatMap(({ record }) => record.avoids ?? []);
 
-  return sortByHarm(uniq(all.map(({ failure }) => failure.violation.signature))).flatMap((signature) => {
-    const given = known.flatMap(({ defect, trigger }) => (defect === signature ? (trigger ?? []) : []));
-    const walks = listWalks(weighed, signature).filter(({ traits }) => lacksAll(traits, given));
-    const triggers = findTriggers(walks, avoided);
-
-    // A failure belongs to the first trigger that it has had. The last group has those without any.
-    return [...triggers, undefined].flatMap((trigger, place) => {
-      const without = [...given, ...triggers.slice(0, place).map(({ trait }) => trait)];
-      const sightings = all.filter(
-        ({ failure: { violation, traits = [] } }) =>
-          violation.signature === signature && lacksAll(traits, without) && (!trigger || traits.includes(trigger.trait)),
+  return sortByHarm(uniq(all.map(({ failure }) => failure.violation.signature))).flatMap(
+    (signature) => {
+      const given = known.flatMap(({ defect, trigger }) =>
+        defect === signature ? (trigger ?? []) : [],
       );
-      const trials = weighed.trials.filter(({ record }) => lacksAll(record.traits ?? [], without)).length;
-      return sightings.length === 0 ? [] : { signature, trigger, without, trials, sightings };
-    });
-  });
+      const walks = listWalks(weighed, signature).filter(({ traits }) => lacksAll(traits, given));
+      const triggers = findTriggers(walks, avoided);
+
+      // A failure belongs to the first trigger that it has had. The last group has those without any.
+      return [...triggers, undefined].flatMap((trigger, place) => {
+        const without = [...given, ...triggers.slice(0, place).map(({ trait }) => trait)];
+        const sightings = all.filter(
+          ({ failure: { violation, traits = [] } }) =>
+            violation.signature === signature &&
+            lacksAll(traits, without) &&
+            (!trigger || traits.includes(trigger.trait)),
+        );
+        const trials = weighed.trials.filter(({ record }) =>
+          lacksAll(record.traits ?? [], without),
+        ).length;
+        return sightings.length === 0 ? [] : { signature, trigger, without, trials, sightings };
+      });
+    },
+  );
 }
 
 const lacksAll = (traits: readonly string[], others: readonly string[]): boolean =>
@@ -88,11 +100,15 @@ const listWalks = ({ trials }: Weighed, signature: string): readonly Walk[] =>
     const { traits, accepted = [] } = trial.record;
     const hasFailed = showsSignature(trial, signature);
     const hasPassed = trial.worth === "counts" || trial.worth === "unchecked";
-    return traits && !accepted.includes(signature) && (hasFailed || hasPassed) ? { traits, hasFailed } : [];
+    return traits && !accepted.includes(signature) && (hasFailed || hasPassed)
+      ? { traits, hasFailed }
+      : [];
   });
 
 function showsSignature({ record, worth, cluster }: WeighedTrial, signature: string): boolean {
-  const own = cluster?.record.summary?.findings.filter(({ violation }) => violation.signature === signature);
+  const own = cluster?.record.summary?.findings.filter(
+    ({ violation }) => violation.signature === signature,
+  );
   if (cluster?.standing !== "failed" || !own?.length) return false;
   if (cluster.record.whole === undefined) return worth === "shows-defect";
   return own.some(({ trials }) => trials.includes(cluster.trials.indexOf(record)));
@@ -112,7 +128,10 @@ function findTriggers(walks: readonly Walk[], avoided: readonly string[]): reado
   const best = findUnlikeliest(walks, avoided);
   if (best === undefined) return [];
 
-  const later = findTriggers(walks.filter(({ traits }) => !traits.includes(best.trait)), avoided);
+  const later = findTriggers(
+    walks.filter(({ traits }) => !traits.includes(best.trait)),
+    avoided,
+  );
   const rest = later.at(-1)?.without ?? best.without;
   const isFarMore = best.with.count * rest.trials >= RATIO_MIN * rest.count * best.with.trials;
   return isFarMore ? [best, ...later] : [];
@@ -130,12 +149,16 @@ function findUnlikeliest(walks: readonly Walk[], avoided: readonly string[]): Tr
   const compared = uniq(walks.flatMap(({ traits }) => traits)).map((trait) => {
     const [having, lacking] = partition(walks, ({ traits }) => traits.includes(trait));
     const [a, b] = [count(having), count(lacking)];
-    const luck = computeLuck({ hits: a.count, reruns: a.trials }, { hits: b.count, reruns: b.trials });
+    const luck = computeLuck(
+      { hits: a.count, reruns: a.trials },
+      { hits: b.count, reruns: b.trials },
+    );
     return { luck, trigger: { trait, with: a, without: b } };
   });
 
   const unlikely = compared.filter(
-    ({ luck, trigger }) => luck <= TRIGGER_RISK / (avoided.includes(trigger.trait) ? 1 : compared.length),
+    ({ luck, trigger }) =>
+      luck <= TRIGGER_RISK / (avoided.includes(trigger.trait) ? 1 : compared.length),
   );
   return minBy(unlikely, ({ luck }) => luck)?.trigger;
 }
@@ -152,7 +175,8 @@ export function countKnown(
     return {
       ...entry,
       count: own.reduce((sum, { run }) => sum + countTrials(run.findings, defect), 0),
-      trials: trials.filter(({ traits }) => trigger === undefined || traits?.includes(trigger)).length,
+      trials: trials.filter(({ traits }) => trigger === undefined || traits?.includes(trigger))
+        .length,
       dir: own.find(({ run }) => run.dir !== null)?.run.dir ?? null,
     };
   });

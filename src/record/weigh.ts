@@ -67,7 +67,12 @@ export function weighRecords(records: readonly SearchRecord[], judge = BY_VERDIC
   const clusters = listEndedClusters(records).map((record): WeighedCluster => {
     const own = byCluster.get(record.cluster) ?? [];
     const judged = judge(record);
-    return { record, standing: findStanding(record, judged, own), because: judged.because, trials: own };
+    return {
+      record,
+      standing: findStanding(record, judged, own),
+      because: judged.because,
+      trials: own,
+    };
   });
   const byNumber = new Map(clusters.map((one) => [one.record.cluster, one]));
 

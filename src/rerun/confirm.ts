@@ -8,8 +8,13 @@
 import { meanBy, sumBy } from "es-toolkit";
 import { isReadBack } from "../core/trial.js";
 import type { Baseline } from "../diagnosis/defects.js";
+import {
+  computeLuck,
+  countPassesAgainstHalfFix,
+  countPassesAgainstLuck,
+  RISK,
+} from "../record/fisher.js";
 import { ENOUGH_HITS, hasReached, type MeasuredBaseline, showsLate } from "./baseline.js";
-import { computeLuck, countPassesAgainstHalfFix, countPassesAgainstLuck, RISK } from "../record/fisher.js";
 import {
   type DefectShape,
   isSameParts,

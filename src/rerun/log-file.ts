@@ -47,7 +47,8 @@ const lineSchema = z.union([
   z.object({ format: z.literal(FORMAT), rerun: rerunSchema }),
 ]);
 
-export interface RerunFileOptions extends Pick<RerunPlan, "target" | "searchId" | "forMs" | "repeats"> {
+export interface RerunFileOptions
+  extends Pick<RerunPlan, "target" | "searchId" | "forMs" | "repeats"> {
   /** The directory of the run that has found the defect. */
   readonly dir: string;
   /** The folder that gets the results of runs. Its files are no part of the store. */

@@ -149,7 +149,13 @@ function createJob(
       ? begun.filter((other) => other.kind === kind).length % shape.turns
       : uniformIndex(draw(resolved.test.seed, number, "turn"), shape.turns);
 
-  const label: RerunLabel = { share: nameRerunShare(plan), number, rerun: variant, turn, repeats: plan.repeats };
+  const label: RerunLabel = {
+    share: nameRerunShare(plan),
+    number,
+    rerun: variant,
+    turn,
+    repeats: plan.repeats,
+  };
   return {
     label,
     subject: nameSubject(plan, kind),

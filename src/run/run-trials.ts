@@ -7,7 +7,6 @@
  * verdict is drawn from the history afterwards, by the rules in `checker/run/README.md`.
  */
 
-import { COMPETING_CLIENTS, LONG_ABSENCE, listTraitsOfEffect } from "../core/traits.js";
 import { setMaxListeners } from "node:events";
 import { isDeepStrictEqual } from "node:util";
 import { union } from "es-toolkit";
@@ -29,6 +28,7 @@ import {
   listSituationsByTrial,
 } from "../../checker/run/situations.js";
 import { findStatedFailover } from "../core/database.js";
+import { COMPETING_CLIENTS, LONG_ABSENCE, listTraitsOfEffect } from "../core/traits.js";
 import {
   hasUpgrades,
   insertInstruction,
@@ -156,7 +156,12 @@ async function runEachTrial(run: Run): Promise<void> {
     const { effective, hasRecovered } = outcome;
     const end = hasRecovered ? nameReadBackEnd(outcome) : "cut";
     const traits = listTraits(run, done);
-    run.observer.trialEnded({ effects: listEffects(effective), traits, end, isLast: !hasRecovered });
+    run.observer.trialEnded({
+      effects: listEffects(effective),
+      traits,
+      end,
+      isLast: !hasRecovered,
+    });
 
     const { failover } = run.baseline;
     next = await trials.next({ ...outcome, failover, elapsedMs: time.nowMs() - startMs });
@@ -243,7 +248,9 @@ async function runPickedTrials(run: Run, pickTrial: PickTrial): Promise<void> {
 /** What the cluster has gone through. `done` has only the instructions that were carried out. */
 function listTraits({ tracker }: Run, done: readonly Trial[]): readonly string[] {
   const effects = listEffects(listFaults(done).map(({ fault }) => fault));
-  const wasLong = tracker.timeline.outages.some(({ fromMs, toMs }) => toMs < Infinity && toMs - fromMs >= LONG_MS);
+  const wasLong = tracker.timeline.outages.some(
+    ({ fromMs, toMs }) => toMs < Infinity && toMs - fromMs >= LONG_MS,
+  );
   return union(effects.flatMap(listTraitsOfEffect), [
     ...(tracker.hasCompetition ? [COMPETING_CLIENTS] : []),
     ...(wasLong ? [LONG_ABSENCE] : []),

@@ -122,7 +122,9 @@ export function nameClusterEnd(
 /** What a run has shown against the store without proving it, if anything. */
 export function findSign({ verdict }: Pick<FinishedRun, "verdict">): Sign | null {
   const { verdicts, excuses = [] } = verdict;
-  const hasHung = verdicts.some(({ checker, status }) => checker === "recovered" && status !== "invalid");
+  const hasHung = verdicts.some(
+    ({ checker, status }) => checker === "recovered" && status !== "invalid",
+  );
   if (hasHung || findDetails(verdicts, "converges")?.isExcused === true) return "wait-in-vain";
   if (findDetails(verdicts, "completed")?.abandonedWait !== undefined) return "wait-abandoned";
 

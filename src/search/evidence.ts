@@ -214,7 +214,10 @@ export function judgeSearch(
   const [suspect] = selectClusters(weighed, "suspect");
   if (suspect?.record.status === "invalid") {
     const because = `Beside a known defect, a cluster has stopped serving or agreeing, and that was not decided. ${suspect.because}`;
-    return { ...conclude("unknown", [suspect]), missing: { because, nextStep: "a-known-defect-was-in-the-way" } };
+    return {
+      ...conclude("unknown", [suspect]),
+      missing: { because, nextStep: "a-known-defect-was-in-the-way" },
+    };
   }
   if (suspect?.record.summary !== undefined) return conclude("unknown", [suspect]);
   if (suspect !== undefined && passed.length > 0) {
@@ -228,7 +231,8 @@ export function judgeSearch(
   const open = lacks.filter((lack) => waive(lack) === null);
   if (open.length === 0 && passed.length > 0) return conclude("valid", passed);
 
-  if (passed.length === 0 && known.length > 0) return { ...conclude("unknown", []), missing: ENDED_BY_KNOWN };
+  if (passed.length === 0 && known.length > 0)
+    return { ...conclude("unknown", []), missing: ENDED_BY_KNOWN };
 
   // A cluster that has no verdict, or did not start, explains why the others fell short.
   const unrepeated = open.flatMap((lack) => (lack.kind === "verdict" ? lack.cluster : []));

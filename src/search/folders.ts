@@ -11,7 +11,12 @@ const FOLDERS_MAX = 4;
 /** Whether the folder of a run has something that those of the `earlier` runs of its group lack. */
 export function isWorthKeeping(run: RunSummary, earlier: readonly RunSummary[]): boolean {
   const alike = earlier.filter((other) => other.dir !== null && hasEndedAlike(other, run));
-  return alike.length < FOLDERS_MAX || hasShorterStory(run, alike) || lacksTrait(run, alike) || run.logged !== null;
+  return (
+    alike.length < FOLDERS_MAX ||
+    hasShorterStory(run, alike) ||
+    lacksTrait(run, alike) ||
+    run.logged !== null
+  );
 }
 
 /** Removes the folder of a run, and returns its summary with what is still needed of the logs. */

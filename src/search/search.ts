@@ -4,24 +4,45 @@
  * This file only keeps the records and the time. A policy decides what runs, and what that proves.
  */
 
-import type { KnownDefect } from "../core/traits.js";
-import { addTraits, findKnown, hasOnlyKnown } from "../record/known.js";
-import { listTrialRecords, keepSettled, listClusterRecords, listEndedClusters, type SearchRecord } from "../record/records.js";
 import { basename } from "node:path";
 import { partition } from "es-toolkit";
 import { completeObserver, type RunObserver } from "../core/observer.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
+import type { KnownDefect } from "../core/traits.js";
 import type { PickedTrial, PickTrial, TrialReport } from "../core/trial.js";
 import { readSuspicion, type Suspicion, UsageError } from "../core/usage-error.js";
 import { nameSignature } from "../diagnosis/signature.js";
 import { describeExample } from "../diagnosis/story-text.js";
 import type { RunControls } from "../harness/run-controls.js";
 import { describeRunError } from "../harness/worker.js";
-import { blamesDefinition, type ClusterEnd, type ClusterRecord, type RunSummary } from "../record/cluster.js";
+import {
+  blamesDefinition,
+  type ClusterEnd,
+  type ClusterRecord,
+  type RunSummary,
+} from "../record/cluster.js";
+import { addTraits, findKnown, hasOnlyKnown } from "../record/known.js";
+import {
+  keepSettled,
+  listClusterRecords,
+  listEndedClusters,
+  listTrialRecords,
+  type SearchRecord,
+} from "../record/records.js";
 import { summarizeRun } from "../record/summary.js";
 import type { TrialRecord } from "../record/trial.js";
 import type { FinishedRun } from "../run/result.js";
-import { AGE_MAX_MS, type Cluster, describeCluster, hasOwnTrials, nameClusterEnd, nameTrialEnd, type RunOutcome, readStopReason, stopCluster } from "./cluster.js";
+import {
+  AGE_MAX_MS,
+  type Cluster,
+  describeCluster,
+  hasOwnTrials,
+  nameClusterEnd,
+  nameTrialEnd,
+  type RunOutcome,
+  readStopReason,
+  stopCluster,
+} from "./cluster.js";
 import { isWorthKeeping, removeFolder } from "./folders.js";
 import type { Job, Policy, SearchState } from "./policy.js";
 import { type PoolOptions, runPool, type Slot } from "./pool.js";
@@ -395,7 +416,9 @@ class Search {
     };
     this.#record(record);
     if (this.#isViolation(record)) {
-      const failure = record.summary!.findings.find((one) => !findKnown(this.#options.known ?? [], one));
+      const failure = record.summary!.findings.find(
+        (one) => !findKnown(this.#options.known ?? [], one),
+      );
       this.#announce(null, failure ? describeExample(failure.violation) : record.because);
     }
 

@@ -1,7 +1,7 @@
 /** Turns the label that `next-job.ts` has chosen into a job, for a gate or a sweep. Pure. */
 
-import { avoidTraits } from "../plan/avoid.js";
 import type { PickedTrial } from "../core/trial.js";
+import { avoidTraits } from "../plan/avoid.js";
 import { drawTrial } from "../plan/shares.js";
 import { listTrialRecords } from "../record/records.js";
 import { isNeeded, type JobLabel } from "../record/trial.js";
@@ -74,7 +74,9 @@ function pickTrial(
   state: SearchState,
 ): PickedTrial {
   const { avoids, accepted } = label;
-  const { input, shares } = avoids ? avoidTraits(resolved, avoids) : { input: resolved, shares: [own] };
+  const { input, shares } = avoids
+    ? avoidTraits(resolved, avoids)
+    : { input: resolved, shares: [own] };
   const share = shares.find(({ name }) => name === own.name)!;
 
   // The limit of a simulated trial would be in virtual time, and its steps must not depend on others.
