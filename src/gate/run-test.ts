@@ -129,6 +129,7 @@ async function runAttempt(selected: AttemptPlan, context: TestContext): Promise<
       signal,
       failFast,
       observer,
+      known: test.known.map(({ defect }) => defect),
     };
     const run: RunCluster = (variant, own) =>
       context.runner.run(variant, { ...common, ...own }, isSearch(selected));

@@ -11,6 +11,7 @@ export interface RunControls
     | "id"
     | "failFast"
     | "sought"
+    | "known"
     | "measured"
     | "isAdditional"
     | "messages"

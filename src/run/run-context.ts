@@ -70,6 +70,8 @@ export interface RunInput extends Omit<ResolvedTest, "loaded">, StartedDatabase 
   readonly hasViolation?: () => boolean;
   /** From now on, `hasViolation` passes over the defects with these signatures. */
   readonly accept?: (signatures: readonly string[]) => void;
+  /** Whether a check has passed over a defect that may be known, and after which the cluster does not go on. */
+  readonly hasShownKnown?: () => boolean;
   /** Returns the history so far, or null if it cannot be read. */
   readonly readHistory?: () => History | null;
 }

@@ -26,6 +26,8 @@ export interface RunOptions {
   readonly failFast?: boolean;
   /** The run ends as soon as the defect with this signature has shown, without its final phase. */
   readonly sought?: string;
+  /** The signatures that may be those of known defects. They decide no verdict, so they cut no wait short. */
+  readonly known?: readonly string[];
   /** What earlier clusters of the same database have shown. Default: nothing. */
   readonly measured?: Measurements;
   /** Set for the later clusters of a test, which get a report only if they have found something. */

@@ -220,7 +220,8 @@ async function runPickedTrials(run: Run, pickTrial: PickTrial): Promise<void> {
         // A rerun would count as a pass at once, although it could not have shown every defect.
         (run.plan.kind === "written" && run.lacksAgreement === true) ||
         run.baseline.failover?.state === "blocked" ||
-        run.hasViolation?.() === true,
+        run.hasViolation?.() === true ||
+        run.hasShownKnown?.() === true,
     };
   };
 

@@ -204,7 +204,7 @@ async function record(
   options: RunOptions,
 ): Promise<readonly RecordedMessage[]> {
   const { dir, config, cluster, data, log, activity } = recording;
-  const { observer, signal, failFast = false, sought } = options;
+  const { observer, signal, failFast = false, sought, known = [] } = options;
   const { time } = cluster;
   const refuted = new AbortController();
   const unwritable = new AbortController();
@@ -240,6 +240,7 @@ async function record(
 
   let hasShownSought = false;
   let accepted: readonly string[] = [];
+  let hasShownKnown = false;
   const check = createEarlyCheck({
     file,
     history,
@@ -248,7 +249,11 @@ async function record(
       capture.keepRecent();
       announce(because);
     },
-    isAccepted: (signature) => accepted.includes(signature),
+    arePassedOver(signatures) {
+      const others = signatures.filter((one) => !accepted.includes(one));
+      hasShownKnown ||= others.some((one) => known.includes(one));
+      return others.every((one) => known.includes(one));
+    },
     sought,
     onSought() {
       hasShownSought = true;
@@ -324,6 +329,7 @@ async function record(
       onTrials: (trials) => saveTrials(dir, trials, observer),
       hasViolation: () => failedEdgeCases.length > 0 || check(1, false),
       accept: (signatures) => void (accepted = signatures),
+      hasShownKnown: () => hasShownKnown,
       readHistory: () => readSoFar(file, history),
       onReadBack: (isSettled) =>
         check(failFast || sought !== undefined ? 1 : GROWTH.betweenTrials, isSettled),

@@ -1,0 +1,77 @@
+/** A suite with known defects, on a real store of one node whose bugs a test plants. */
+
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+import { expect, test } from "vitest";
+import { freshDir, kvtest } from "../cli/kvtest.js";
+
+const STORE = join(import.meta.dirname, "planted-store.mjs");
+
+async function gate(bugs: string, known: string, flags: readonly string[] = []) {
+  const dir = freshDir();
+  writeFileSync(
+    join(dir, "kvtest.config.yaml"),
+    `database:
+  name: store
+  start: { command: node, args: [${STORE}, "{host}", "{port}", "{data}", "${bugs}"] }
+  http: { read: { path: "/{key}" }, write: { path: "/{key}" } }
+  edgeCases: []
+  failover: never
+run: { nodes: 1, rate: 100, trials: [usual, busy] }
+known: [${known}]
+`,
+  );
+  return { dir, ...(await kvtest(["ci", "--for", "8s", "--seed", "1", ...flags], dir)) };
+}
+
+const FORGETS = "{ defect: lost-writes, trigger: restart, note: no log }";
+
+test("a known defect fails no gate, and the terminal, JUnit and a merge show it", async () => {
+  const { dir, exitCode, stdout } = await gate("forgets", FORGETS, [
+    "--junit",
+    "j.xml",
+    "--shard",
+    "1/1",
+  ]);
+
+  expect(exitCode, stdout).toBe(0);
+  expect(stdout).toMatch(/known +lost-writes, in \d+ of \d+ trials? with a restart \(no log\)/);
+  expect(stdout).toContain("not tested other lost-writes with a restart");
+  expect(readFileSync(join(dir, "j.xml"), "utf8")).toMatch(
+    /known lost-writes with a restart"><skipped/,
+  );
+  expect(await kvtest(["ci", "--merge", "runs"], dir)).toMatchObject({
+    exitCode: 0,
+    stdout: expect.stringContaining("no new defect, 1 known one"),
+  });
+});
+
+test("a new defect of the same name fails it, even with --fail-fast, and the gate says how to accept that", async () => {
+  const { exitCode, stdout } = await gate("forgets,drops", FORGETS, ["--fail-fast", "--for", "5m"]);
+
+  expect(exitCode, stdout).toBe(1);
+  expect(stdout).toMatch(/lost-writes, in \d+ of \d+ trials? without a restart/);
+  expect(stdout).toMatch(/trigger: restart, note: "no log" }\n +- { defect: lost-writes }/);
+});
+
+test("a gate says that a known defect no longer shows", async () => {
+  const { exitCode, stdout } = await gate("none", FORGETS);
+
+  expect([exitCode, stdout]).toEqual([
+    0,
+    expect.stringMatching(/in 0 of \d+ trials? with a restart/),
+  ]);
+});
+
+test.each([
+  ["{ defect: lost-write }", "known[0].defect: expected the name of a defect"],
+  [
+    "{ defect: hang, trigger: restarts }",
+    "known[0].trigger: expected one of restart, competing-clients",
+  ],
+])("the entry %s is refused with its line", async (entry, problem) => {
+  expect(await gate("none", entry)).toMatchObject({
+    exitCode: 254,
+    stderr: expect.stringContaining(`line 8: ${problem}`),
+  });
+});
