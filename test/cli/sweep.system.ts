@@ -49,8 +49,9 @@ test("a sweep keeps the walks that had ended before SIGKILL", async () => {
   const words = `sweep ${store} --expect fresh --time-limit 1 --for 0 --runs 1 --jobs 1 --seed 1`;
   const readRecords = (): readonly SearchRecord[] =>
     listFolders(join(dir, "runs")).flatMap((sweep) => {
-      const lines = readResultsFile<SweepLine>(sweep)?.lines ?? [];
-      return listRecords(lines);
+      // The folder is made a moment before its file.
+      if (!existsSync(join(sweep, "results.jsonl"))) return [];
+      return listRecords(readResultsFile<SweepLine>(sweep)?.lines ?? []);
     });
   const stopWhen = async (what: string, holds: (records: readonly SearchRecord[]) => boolean) => {
     const running = kvtest(words.split(" "), dir);

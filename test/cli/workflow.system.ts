@@ -80,7 +80,11 @@ test.runIf(HAS_NAMESPACES).each([
     const commands = (parse(text) as Workflow).jobs.consistency.steps.flatMap(({ run = "sudo" }) =>
       run.startsWith("sudo") ? [] : run,
     );
-    expect(commands).toEqual([expect.stringMatching(step), expect.stringContaining("kvtest ci")]);
+    expect(commands).toEqual([
+      expect.stringMatching(step),
+      expect.stringContaining("kvtest ci"),
+      expect.stringContaining("logs-may-have-secrets"),
+    ]);
     await shell(
       ["cd elsewhere/clone", "KVTEST_PACKAGE=~/kvtest-1.1.0.tgz", ...commands].join("\n"),
     );
