@@ -7,7 +7,7 @@ import { freshDir, kvtest } from "../cli/kvtest.js";
 
 const STORE = join(import.meta.dirname, "planted-store.mjs");
 
-async function gate(bugs: string, known: string, flags: readonly string[] = []) {
+async function gate(bugs: string, known: string, flags: readonly string[] = ["--for", "8s"]) {
   const dir = freshDir();
   writeFileSync(
     join(dir, "kvtest.config.yaml"),
@@ -21,13 +21,15 @@ run: { nodes: 1, rate: 100, trials: [usual, busy] }
 known: [${known}]
 `,
   );
-  return { dir, ...(await kvtest(["ci", "--for", "8s", "--seed", "1", ...flags], dir)) };
+  return { dir, ...(await kvtest(["ci", "--seed", "1", ...flags], dir)) };
 }
 
 const FORGETS = "{ defect: lost-writes, trigger: restart, note: no log }";
 
 test("a known defect fails no gate, and the terminal, JUnit and a merge show it", async () => {
   const { dir, exitCode, stdout } = await gate("forgets", FORGETS, [
+    "--for",
+    "8s",
     "--junit",
     "j.xml",
     "--shard",
