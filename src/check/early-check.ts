@@ -18,8 +18,8 @@ export interface EarlyCheckOptions {
   readonly judging: JudgeOptions;
   /** Called at most once. */
   readonly onViolation: (verdict: CheckResult) => void;
-  /** Whether a defect with this signature is to be passed over. */
-  readonly isAccepted: (signature: string) => boolean;
+  /** Gets the signatures that a check has proven, and says whether they are all to be passed over. */
+  readonly arePassedOver: (signatures: readonly string[]) => boolean;
   /** The signature of a defect. The checks go on after other violations until this one has shown. */
   readonly sought?: string;
   /** Called at most once, when it has. */
@@ -37,7 +37,7 @@ export function createEarlyCheck({
   history,
   judging,
   onViolation,
-  isAccepted,
+  arePassedOver,
   sought,
   onSought,
 }: EarlyCheckOptions): (growth: number, isSettled: boolean) => boolean {
@@ -54,7 +54,7 @@ export function createEarlyCheck({
     const early = judgeBeginning(soFar, judging, isSettled);
     const [violation] = early.proven;
     const signatures = listProvenSignatures(soFar, early);
-    const isOld = signatures.length > 0 && signatures.every(isAccepted);
+    const isOld = signatures.length > 0 && arePassedOver(signatures);
     if (violation !== undefined && !isFound && !isOld) {
       isFound = true;
       onViolation(violation);

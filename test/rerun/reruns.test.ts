@@ -3,12 +3,12 @@
 import { countBy } from "es-toolkit";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { describeMeasured } from "../../src/rerun/confirm.js";
 import {
   computeLuck,
   countPassesAgainstHalfFix,
   countPassesAgainstLuck,
 } from "../../src/record/fisher.js";
+import { describeMeasured } from "../../src/rerun/confirm.js";
 import { type DefectShape, listChangedVariables, type Version } from "../../src/rerun/reruns.js";
 import { listNeeds } from "../../src/rerun/target.js";
 import { rounds } from "../support/rounds.js";

@@ -31,7 +31,7 @@ describe.each(FORMATS)("in %s", (format) => {
       copyFileSync(join(dir, "regression", name), join(dir, name));
     }
     appendFileSync(join(dir, "kvtest.config.yaml"), readFileSync(join(dir, "regression.yaml")));
-    const { exitCode, stdout, stderr } = await kvtest(["ci", "--only", "walk*"], dir);
+    const { exitCode, stdout, stderr } = await kvtest(["ci", "--only", "walk:"], dir);
 
     expect([exitCode, stdout], stderr).toEqual([1, expect.stringContaining("lost-writes")]);
   });
