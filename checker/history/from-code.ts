@@ -24,8 +24,17 @@ export function formatRecord(record: unknown): string {
   const members: { [name: string]: unknown } = { ...record };
   if (members["error"] instanceof Error) members["error"] = members["error"].message;
   if (members["end"] === Number.POSITIVE_INFINITY) members["end"] = null;
-  return format(members, "record");
+  // Most records are flat, and the platform formats those several times faster.
+  return Object.values(members).every(isSimple)
+    ? JSON.stringify(members)
+    : format(members, "record");
 }
+
+/** Whether JSON.stringify writes a member as `format` does. */
+const isSimple = (value: unknown): boolean =>
+  typeof value === "number"
+    ? Math.abs(value) <= Number.MAX_SAFE_INTEGER
+    : typeof value === "string" || typeof value === "boolean" || (value ?? null) === null;
 
 /**
  * Returns a value as JSON. Only a value that needs a conversion is copied.

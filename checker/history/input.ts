@@ -64,9 +64,11 @@ export function eachLine(
       if (isIrrelevant(bytewise)) text = bytewise;
       else operations.lose(scanner.line, "is not UTF-8");
     }
-    if (text.trim() !== "") take(text);
-
+    // A carriage return alone ends a line too.
+    for (const line of text.includes("\r") ? text.split("\r") : [text]) {
+      if (line.trim() !== "") take(line);
+      scanner.line++;
+    }
     scanner.at = end + 1;
-    scanner.line++;
   }
 }

@@ -28,11 +28,12 @@ import { RecordReader } from "./record.js";
 import { RecordFormat } from "./record-format.js";
 import { type RecordFunction, RecordMap } from "./record-map.js";
 import { PADDING, Scanner } from "./scanner.js";
+import { RECORD_BYTES_MAX, RECORD_TOO_LONG } from "./scanner-constants.js";
 import type { TimeUnit } from "./time-units.js";
 import { TransactionBuilder } from "./transaction-builder.js";
 import type { TransactionWorkload, TxnHistory } from "./transaction-columns.js";
 import { splitTuples } from "./tuples.js";
-import { decodeLatin1, encodeUtf8 } from "./utf8.js";
+import { decodeLatin1, encodeUtf8, NULL_BYTE } from "./utf8.js";
 import { Values } from "./values.js";
 
 export const FORMATS = {
@@ -149,7 +150,7 @@ export class HistoryReader {
   readonly #input: Input & { readonly map: RecordMap | null };
   #format: Format | null = null;
   #reader: FormatReader | null = null;
-  /** Why the format could not be detected. */
+  /** Why the input cannot be read at all, such as an unknown format. */
   #formatProblem: string | null = null;
   /** Whether memory for the whole file has been reserved, if its size is known. */
   #hasReserved = false;
@@ -196,7 +197,12 @@ export class HistoryReader {
   /** Reads a row of a table that the caller has parsed, in place of `push`. It needs `map`. */
   pushRow(cells: Json, line: number): void {
     if (this.#format === null) this.#begin("table");
-    this.#input.map?.take(cells, line);
+    this.#input.map?.takeRow(cells, line);
+  }
+
+  /** Whether the input is refused already, whatever follows. The caller may then call `end`. */
+  get hasGivenUp(): boolean {
+    return this.#formatProblem !== null;
   }
 
   /** Reads the next piece of the input, which may end anywhere. */
@@ -212,7 +218,8 @@ export class HistoryReader {
 
     // The unread bytes are an incomplete record. It is parsed again only when its length has
     // doubled, so that a long record takes linear time.
-    if (this.#waitingBytes + wholeLinesEnd < unread) {
+    const arrived = this.#waitingBytes + wholeLinesEnd;
+    if (arrived < unread && unread + arrived <= RECORD_BYTES_MAX) {
       this.#waiting.push(new Uint8Array(bytes));
       this.#waitingBytes += bytes.length;
       return;
@@ -222,6 +229,7 @@ export class HistoryReader {
     this.#waiting.push(new Uint8Array(bytes.subarray(wholeLinesEnd)));
     this.#waitingBytes = bytes.length - wholeLinesEnd;
     this.#read(false);
+    if (scanner.end - scanner.at > RECORD_BYTES_MAX) this.#formatProblem = RECORD_TOO_LONG;
     if (!this.#hasReserved) {
       this.#readBytes += scanner.at;
       this.#reserve(this.#readBytes);
@@ -252,11 +260,11 @@ export class HistoryReader {
 
     const { problems, operations, transactions, records, calls, micro, map } = this.#input;
     const format = this.#format;
-    if (format === null || this.#reader === null) {
+    if (format === null || this.#reader === null || this.#formatProblem !== null) {
       return {
         ok: false,
         format: null,
-        problems: [{ line: 1, message: this.#formatProblem ?? "" }],
+        problems: [{ line: this.#input.scanner.line, message: this.#formatProblem ?? "" }],
         problemCount: 1,
       };
     }
@@ -449,7 +457,8 @@ function findEncodingProblem(head: string): string | null {
   if (isGzip || isZstandard) return "is compressed: unpack it first";
   if (/^(?:\u00FF\u00FE|\u00FE\u00FF)/.test(head)) return "is UTF-16 (expected UTF-8)";
 
-  return null;
+  // In UTF-16 without a mark, one of the first two bytes is zero.
+  return head.slice(0, 2).includes("\0") ? NULL_BYTE : null;
 }
 
 /** JSON and EDN begin with their first record. Jepsen's messages may follow any other output. */
@@ -457,7 +466,7 @@ function recognise(head: string): Format {
   const text = head.replaceAll(/;.*/g, "").trim();
   if (/^\[?\s*(?:\{\s*["}]|[\]{]?$)/.test(text)) return /^\s*;/.test(head) ? "edn" : "json";
   if (/^[[(]?\s*(?:\{\s*:|#[A-Za-z_][\w./-]*\s*\{|\)$)/.test(text)) return "edn";
-  return head.split("\n").some((line) => LOGGED.test(line) || MESSAGE.test(line)) ? "log" : "text";
+  return head.split(/[\r\n]/).some((line) => LOGGED.test(line) || MESSAGE.test(line)) ? "log" : "text";
 }
 
 const listFirst = (names: readonly string[]): string =>

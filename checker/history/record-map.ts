@@ -1,6 +1,6 @@
 /** Passes the records of a file through a function of the user, and reads what it returns. */
 
-import { isObject, type Json } from "../base/json.js";
+import { isArray, isObject, type Json } from "../base/json.js";
 import { errorMessage, formatCount, formatNumber } from "../base/text.js";
 import { formatRecord } from "./from-code.js";
 import type { Input } from "./input.js";
@@ -13,7 +13,8 @@ import { Malformed } from "./scanner.js";
  *
  * The function returns a whole operation `{ client, op, key, value, result, type, start, end }`, an
  * event `{ process, type, f, key, value }`, a list of these, or null to leave the record out. If it
- * throws or returns anything else, the file is refused with the line of that record.
+ * throws, returns anything else, or reads a column that the table lacks, the file is refused with
+ * the line of that record.
  *
  * Only the caller knows the type of the records, so the function declares that of its parameter.
  */
@@ -49,11 +50,16 @@ export class RecordMap {
 
   /** Maps the record of this line, and adds the result to the history or to its problems. */
   take(source: Json, line: number): void {
+    // The function gets a copy, because equal values are shared among records.
+    this.takeRow(JSON.parse(JSON.stringify(source)) as Json, line);
+  }
+
+  /** Like `take`, for a record that the function may keep and change. */
+  takeRow(record: Json, line: number): void {
     this.#line = line;
     this.#read(() => {
-      // The function gets a copy, because equal values are shared among records.
-      const mapped = this.#map(JSON.parse(JSON.stringify(source)) as never);
-      if (mapped === null || [mapped].flat().length === 0) this.#leaveOut(source);
+      const mapped = this.#map(record as never);
+      if (mapped === null || (isArray(mapped) && mapped.length === 0)) this.#leaveOut(record);
       return mapped;
     });
   }
@@ -97,7 +103,8 @@ export class RecordMap {
   #apply(produce: () => object | null): readonly string[] {
     try {
       const mapped = produce();
-      return mapped === null ? [] : [mapped].flat().map(formatOperation);
+      if (mapped === null) return [];
+      return isArray(mapped) ? mapped.map(formatOperation) : [formatOperation(mapped)];
     } catch (error) {
       throw new Malformed(errorMessage(error));
     }
@@ -105,7 +112,9 @@ export class RecordMap {
 
   #leaveOut(source: Json): void {
     this.leftOut++;
-    const name = isObject(source) ? (source["f"] ?? source["op"]) : null;
+    // A row refuses to be asked for a column that it lacks, but a copy of it does not.
+    const { f, op } = isObject(source) ? { ...source } : { f: null, op: null };
+    const name = f ?? op;
     if (typeof name === "string") {
       this.#leftOutByName.set(name, (this.#leftOutByName.get(name) ?? 0) + 1);
     }

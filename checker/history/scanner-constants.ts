@@ -24,6 +24,9 @@ export const UNDERSCORE = 0x5f;
 
 /** Limit for the recursion. */
 export const DEPTH_MAX = 100;
+/** The limit for one record, line or row. The reader must hold it whole. */
+export const RECORD_BYTES_MAX = 2 ** 26;
+export const RECORD_TOO_LONG = "a record is longer than 64 MiB";
 /** Integers with at most this many digits fit into a code. */
 export const SHORT_INTEGER = 9;
 

@@ -88,7 +88,7 @@ export class Scanner {
   readonly #shortStrings = new Int32Array(3 << SHORT_BITS);
   /** A stack with the codes of the members of all lists that are being read. */
   readonly #memberStack = new Ints(256);
-  /** The number of lists and maps that are being read. */
+  /** The number of lists, maps and tagged or discarded forms that are being read. */
   #depth = 0;
   /** Buffers for `within` that are not in use. */
   readonly #spareBuffers: { readonly text: Bytes; view: DataView<ArrayBuffer> }[] = [];
@@ -165,8 +165,10 @@ export class Scanner {
         } else if (byte === HASH && bytes[this.at + 1] === UNDERSCORE) {
           // `#_` discards the next form.
           this.at += 2;
+          this.#descend();
           this.next();
           this.word();
+          this.#depth--;
         } else if (byte === COMMA) {
           this.at++;
         } else {
@@ -406,9 +408,14 @@ export class Scanner {
     return code;
   }
 
+  /** Enters a form that contains another. Whoever calls this also leaves the level. */
+  #descend(): void {
+    if (++this.#depth > DEPTH_MAX) throw new Malformed(`nests deeper than ${DEPTH_MAX}`);
+  }
+
   /** Pushes the codes of a list's members. */
   #members(close: number): void {
-    if (++this.#depth > DEPTH_MAX) throw new Malformed(`nests deeper than ${DEPTH_MAX}`);
+    this.#descend();
     this.at++;
     if (this.next() === close) {
       this.at++;
@@ -432,7 +439,7 @@ export class Scanner {
   /** With a `namespace`, as in `#:a{:b 1}`, keywords and symbols without one get it. */
   #map(notationsOf?: (name: string) => Notations | null, namespace?: string): number {
     const { notations } = this;
-    if (++this.#depth > DEPTH_MAX) throw new Malformed(`nests deeper than ${DEPTH_MAX}`);
+    this.#descend();
     const members: [string, number][] = [];
     const names = new Set<string>();
     this.at++;
@@ -596,7 +603,7 @@ export class Scanner {
     return code;
   }
 
-  /** Reads `#{set}`, `##Inf`, or a tag and its form. */
+  /** Reads `#{set}`, `##Inf`, `#"pattern"`, or a tag and its form. */
   #dispatch(): number {
     this.at++;
     if (this.bytes[this.at] === OPEN_MAP) {
@@ -612,6 +619,8 @@ export class Scanner {
       return this.values.code(`#${this.#token()}`);
     }
 
+    if (this.bytes[this.at] === QUOTE) return this.#pattern();
+
     const tag = this.passTag();
     const { at } = this;
     if (tag.startsWith(":") && this.bytes[at] === OPEN_MAP) {
@@ -620,7 +629,9 @@ export class Scanner {
       return map;
     }
 
+    this.#descend();
     const code = this.#form(this.bytes[at]!);
+    this.#depth--;
     this.#dispatched = `#${tag} ${this.#notationAt(at)}`;
     if (tag === "object" && this.notations !== null) this.objects.push(code);
     if ((tag === "inst" || tag === "uuid") && this.bytes[at] === QUOTE) {
@@ -639,6 +650,17 @@ export class Scanner {
     if (!/^:?[A-Za-z]/.test(tag)) this.fail(`#${tag} is not a tag`);
     if (this.next() === 0) this.fail("nothing follows the tag");
     return tag;
+  }
+
+  /** Reads a regular expression as its text. It is no EDN, but Clojure prints it. */
+  #pattern(): number {
+    const start = this.at - 1;
+    this.skip();
+    if (this.at > this.end) this.fail("a regular expression does not end");
+    const text = decodeUtf8(this.bytes, start, this.at);
+    this.line += text.split("\n").length - 1;
+    this.#dispatched = "symbol";
+    return this.values.code(text);
   }
 
   #character(): number {

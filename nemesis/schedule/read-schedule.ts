@@ -10,12 +10,13 @@
  */
 
 import { isMap, isNode, isScalar, isSeq, LineCounter, type Node } from "yaml";
-import { errorMessage } from "../../checker/base/text.js";
+import { isTooDeep, TOO_DEEP } from "../../checker/base/nesting.js";
+import { errorMessage, formatNumber } from "../../checker/base/text.js";
 import { definitionOf, FAULT_KINDS, type FaultKind, type TimedFault, TRIGGERS } from "../fault.js";
 import { isClient, type NodeName } from "../system.js";
 import { parseYaml } from "./parse-yaml.js";
 import { parseFault } from "./statement-parser.js";
-import { parseMs } from "./statement-values.js";
+import { listCleanLines, parseMs } from "./statement-values.js";
 import {
   assignIds,
   describeFault,
@@ -53,10 +54,9 @@ export type WrittenSchedule =
 export function readSchedule(text: string, options: ScheduleReaderOptions): WrittenSchedule {
   const reader = new ScheduleReader(options);
   // Text that starts with `at` would be a single string in YAML, so it is read as statements.
-  if (/^\s*(#.*\s*)*at\s/i.test(text)) {
-    for (const [i, line] of text.split("\n").entries()) {
-      reader.readStatements(line.replace(/(^|\s)#.*$/, ""), i + 1);
-    }
+  const lines = listCleanLines(text);
+  if (/^at /i.test(lines.find((line) => line !== "") ?? "")) {
+    for (const [i, line] of lines.entries()) reader.readStatements(line, i + 1);
   } else {
     try {
       readYaml(text, reader);
@@ -92,7 +92,9 @@ function readYaml(text: string, reader: ScheduleReader): void {
     if (isScalar(item) && typeof item.value === "string") {
       reader.readStatements(item.value, line);
     } else if (isMap(item)) {
-      reader.readFields(item.toJSON(), line, (path) => lineOf(nodeAt(item, path)));
+      const fields: unknown = item.toJS(document);
+      if (isTooDeep(fields)) throw new Error(TOO_DEEP);
+      reader.readFields(fields, line, (path) => lineOf(nodeAt(item, path)));
     } else {
       reader.report(line, 'expected "at 2s kill leader", or { at: 2s, kill: leader }');
     }
@@ -123,6 +125,9 @@ interface Ending {
   readonly nodes: readonly NodeName[] | null;
   readonly text: string;
 }
+
+/** Each ending is compared with each fault. */
+const STATEMENTS_MAX = 10_000;
 
 class ScheduleReader {
   readonly #options: ScheduleReaderOptions;
@@ -170,9 +175,12 @@ class ScheduleReader {
   }
 
   #statement(text: string, line: number): void {
-    const match = /^at\s+(\S+)\s+(?:after\s+(\S+)\s+)?(\S+)(.*?)(?:\s+for\s+(\S+))?$/is.exec(text);
-    const [, when = "", waits, verb = "", rest = "", lasting] = match ?? [];
-    if (match === null) {
+    const words = text.trim().split(/\s+/);
+    const lasting = words.at(-2)?.toLowerCase() === "for" ? words.splice(-2)[1] : undefined;
+    const waits = words[2]?.toLowerCase() === "after" ? words.splice(2, 2)[1] : undefined;
+    const [at = "", when = "", verb, ...subject] = words;
+    const rest = subject.join(" ");
+    if (at.toLowerCase() !== "at" || verb === undefined) {
       this.report(line, `"${text}": expected at TIME FAULT, such as "at 2s kill leader for 1s"`);
       return;
     }
@@ -182,7 +190,7 @@ class ScheduleReader {
     if (atMs === null || (lasting !== undefined && forMs === null)) return;
     if (ENDS.has(verb)) {
       if (forMs !== null) this.report(line, `"${verb}" takes no duration`);
-      this.#addEnding(verb, rest.trim(), atMs, line);
+      this.#addEnding(verb, rest, atMs, line);
       return;
     }
 
@@ -257,6 +265,12 @@ class ScheduleReader {
 
   /** Assigns an end to every fault; a later statement may give it. */
   finish(): WrittenSchedule {
+    const surplus = [...this.#faults, ...this.#endings][STATEMENTS_MAX];
+    if (surplus !== undefined) {
+      const text = `too many statements (expected at most ${formatNumber(STATEMENTS_MAX)})`;
+      return { ok: false, problems: [{ line: surplus.line, text }] };
+    }
+
     const ended = new Map<WrittenFault, number>();
     for (const ending of this.#endings.toSorted((a, b) => a.atMs - b.atMs)) {
       const meant = this.#faults.filter(

@@ -32,3 +32,12 @@ export function parseNumber(text = ""): number {
   if (!Number.isFinite(value)) throw new StatementError("expected a number");
   return value;
 }
+
+/** The lines of a schedule or a walk, each without its comment and its surplus white space. */
+export const listCleanLines = (text: string): readonly string[] =>
+  text.split(/\r\n?|\n/).map((line) =>
+    line
+      .split(/(?:^|\s)#/, 1)[0]!
+      .replaceAll(/\s+/g, " ")
+      .trim(),
+  );

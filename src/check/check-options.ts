@@ -4,10 +4,11 @@
  */
 
 import { existsSync } from "node:fs";
+import { isObject } from "../../checker/base/json.js";
+import { isTooDeep, TOO_DEEP } from "../../checker/base/nesting.js";
 import { parseExactJson } from "../../checker/base/numbers.js";
 import { errorMessage, invalidValue } from "../../checker/base/text.js";
 import type { LinearizableOptions } from "../../checker/check-linearizable.js";
-import type { Json } from "../../checker/history/event.js";
 import { type Initial, parseInitial } from "../../checker/history/initial.js";
 import type { RecordFunction } from "../../checker/history/record-map.js";
 import { TIME_UNITS, type TimeUnit } from "../../checker/history/time-units.js";
@@ -16,6 +17,7 @@ import { readInput } from "../core/inputs.js";
 import type { RunConfig } from "../core/test-spec.js";
 import { UsageError } from "../core/usage-error.js";
 import { importUserModule } from "../core/user-module.js";
+import { isDirectory } from "../directory/files.js";
 import { isRunDirectory } from "../directory/history-file.js";
 import { type CheckSubject, parseCheckSubject, type SubjectFlags } from "./check-subject.js";
 import { readModel } from "./load-model.js";
@@ -104,18 +106,30 @@ function readAvailability(text: string | undefined, problems: string[]): number 
  */
 function readInitial(text: string | undefined, problems: string[]): Initial | null {
   if (text === undefined) return null;
-  if (text === "observed" || !existsSync(text)) return parseInitial(text);
-
+  const isFile = text !== "observed" && existsSync(text);
   try {
-    const value = parseExactJson(readInput(text)) as Json;
-    if (value !== null && typeof value === "object" && !Array.isArray(value)) {
-      return { kind: "by key", values: value as { readonly [key: string]: Json } };
-    }
-  } catch {
-    // Reported below.
+    const initial = isFile ? readInitialFile(text) : parseInitial(text);
+    if ("value" in initial && isTooDeep(initial.value)) throw new RangeError(TOO_DEEP);
+    return initial;
+  } catch (error) {
+    problems.push(`--initial${isFile ? ` ${text}` : ""}: ${errorMessage(error)}`);
+    return null;
   }
-  problems.push(`--initial ${text}: expected a file with a JSON object (key -> value)`);
-  return null;
+}
+
+function readInitialFile(file: string): Initial {
+  const expected = "expected a file with a JSON object (key -> value)";
+  if (isDirectory(file)) throw new TypeError(expected);
+
+  let values: unknown;
+  try {
+    values = parseExactJson(readInput(file));
+  } catch (error) {
+    throw error instanceof SyntaxError ? new SyntaxError(`${expected}: ${error.message}`) : error;
+  }
+  if (!isObject(values)) throw new TypeError(expected);
+  if (isTooDeep(values)) throw new RangeError(TOO_DEEP);
+  return { kind: "by key", values };
 }
 
 export const TIME_UNIT_OPTION = [

@@ -4,8 +4,10 @@ import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import { range } from "es-toolkit";
 import { isObject, parseJson } from "../../checker/base/json.js";
+import { isTooDeep, TOO_DEEP } from "../../checker/base/nesting.js";
 import { DRAWN_KINDS } from "../../nemesis/schedule/draw-faults.js";
 import { readSchedule } from "../../nemesis/schedule/read-schedule.js";
+import { listCleanLines } from "../../nemesis/schedule/statement-values.js";
 import { readInput } from "../core/inputs.js";
 import type { ParseResult } from "../core/test-spec.js";
 import type { Trial } from "../core/trial.js";
@@ -20,9 +22,13 @@ import { createNumbering, wrapSchedule } from "../plan/written-plan.js";
 import { upgradeWalk } from "../upgrade/walk.js";
 
 /** Whether the value of `--faults` is the schedule itself, such as "at 2s kill leader for 1s". */
-const isStatement = (faults: string): boolean => /^at\s/i.test(faults) || isWalkText(faults);
+const isStatement = (faults: string): boolean =>
+  /^at /i.test(findFirstLine(faults)) || isWalkText(faults);
 
-const isWalkText = (text: string): boolean => /^\s*(slow )?walk\s/.test(text);
+const isWalkText = (text: string): boolean => /^(?:slow )?walk /i.test(findFirstLine(text));
+
+const findFirstLine = (text: string): string =>
+  listCleanLines(text).find((line) => line !== "") ?? "";
 
 /**
  * Reads the trials that the value of `--faults` asks for. That value is a schedule, a walk, or the
@@ -57,6 +63,8 @@ export function readWrittenTrials(
   const isSavedByRun = isObject(json) && "trials" in json;
   if (!isSavedByRun) return parse(text, (line) => `${path}:${line}`);
 
+  if (isTooDeep(json)) return { ok: false, problems: [`${path}: ${TOO_DEEP}`] };
+
   const saved = parseTrials(json, nodes);
   return saved.ok
     ? saved
@@ -64,7 +72,8 @@ export function readWrittenTrials(
 }
 
 function planWalk(text: string, input: PlanInput): ParseResult<readonly Trial[]> {
-  const { lines, turns } = upgradeWalk(text.split(/[;\n]/), input.test.nodes);
+  const written = listCleanLines(text).flatMap((line) => line.split(";"));
+  const { lines, turns } = upgradeWalk(written, input.test.nodes);
   const walk = parseWalk(lines, input.test.nodes);
   if (!walk.ok) return { ok: false, problems: walk.problems.map((one) => `--faults: ${one}`) };
 

@@ -3,6 +3,7 @@
 import { existsSync } from "node:fs";
 import { extname, join } from "node:path";
 import { isNode, LineCounter } from "yaml";
+import { isTooDeep, TOO_DEEP } from "../../checker/base/nesting.js";
 import { errorMessage } from "../../checker/base/text.js";
 import { parseYaml } from "../../nemesis/schedule/parse-yaml.js";
 import { readInput } from "../core/inputs.js";
@@ -21,7 +22,7 @@ export const SUITE_FILES = [
 
 /** Reads YAML, or imports a module. The code of a module is executed. */
 export const readConfigFile = (file: string): Promise<ReadSuccess | ReadFailure> =>
-  /^\.ya?ml$/.test(extname(file)) ? Promise.resolve(readYaml(file)) : readModule(file);
+  /^\.ya?ml$/i.test(extname(file)) ? Promise.resolve(readYaml(file)) : readModule(file);
 
 /**
  * Finds the file of a suite. `given` is a file, or a directory to search. Returns null if there is
@@ -69,6 +70,8 @@ function readYaml(file: string): ReadSuccess | ReadFailure {
       };
     }
     data = document.toJS();
+    // Aliases can nest a value more deeply than its text, and even within itself.
+    if (isTooDeep(data)) return { problems: [TOO_DEEP] };
   } catch (error) {
     return { problems: [errorMessage(error)] };
   }

@@ -5,7 +5,9 @@
  * other spelling of a path.
  */
 
-import { readFileSync, statSync } from "node:fs";
+import { closeSync, openSync, readSync, statSync } from "node:fs";
+import { errorMessage } from "../../checker/base/text.js";
+import { createFileDecoder } from "../../checker/history/utf8.js";
 import { UsageError } from "./usage-error.js";
 
 type ListPaths = () => readonly string[];
@@ -30,10 +32,42 @@ export function recordInput(input: string | ListPaths): void {
 export const listInputs = (): readonly string[] =>
   [...(inputs ?? [])].filter((input) => typeof input === "string");
 
-/** Reads a file of the user, and records it as an input. */
+/** The largest file that `readInput` takes. */
+const INPUT_MIB_MAX = 16;
+
+/**
+ * Reads a text file of the user, and records it as an input. Every line of the result ends with
+ * "\n", whatever system has saved the file.
+ *
+ * @throws UsageError if the file is too large or is no text
+ */
 export function readInput(file: string): string {
   recordInput(file);
-  return readFileSync(file, "utf8");
+  const bytesMax = INPUT_MIB_MAX * 2 ** 20;
+  const bytes = readBeginning(file, bytesMax + 1);
+  try {
+    if (bytes.length > bytesMax) throw new RangeError(`it is larger than ${INPUT_MIB_MAX} MiB`);
+    const decode = createFileDecoder(bytes);
+    return (decode(bytes) + decode(new Uint8Array(0))).replaceAll(/\r\n?/g, "\n");
+  } catch (error) {
+    throw new UsageError(`cannot read ${file}: ${errorMessage(error)}`, []);
+  }
+}
+
+/** The file may be a pipe, which has no size and need not end. */
+function readBeginning(file: string, bytesMax: number): Uint8Array {
+  const descriptor = openSync(file, "r");
+  try {
+    const bytes = Buffer.allocUnsafe(bytesMax);
+    let length = 0;
+    for (;;) {
+      const count = readSync(descriptor, bytes, length, bytesMax - length, null);
+      if (count === 0) return bytes.subarray(0, length);
+      length += count;
+    }
+  } finally {
+    closeSync(descriptor);
+  }
 }
 
 /**

@@ -2,8 +2,6 @@
 
 import { closeSync, openSync, readSync, statSync } from "node:fs";
 import { Readable } from "node:stream";
-import { pipeline } from "node:stream/promises";
-import { addTo } from "../../checker/base/lists.js";
 import { errorMessage } from "../../checker/base/text.js";
 import { HistoryReader, type ReadOptions, type ReadResult } from "../../checker/history/reader.js";
 import { UnpackedSize } from "../../checker/history/unpacked-size.js";
@@ -48,20 +46,25 @@ export async function readHistoryFile(
 
   let reader = new HistoryReader(options);
   try {
-    const table = /\.(csv|tsv)(?:\.gz|\.zst)?$/i.exec(path)?.[1]?.toLowerCase();
-    if (table !== undefined) {
-      return await readTable(path, table === "tsv" ? "\t" : ",", options);
+    if (/\.[ct]sv(?:\.gz|\.zst)?$/i.test(path)) {
+      const { readTable } = await import("./table-file.js");
+      return await readTable(unpacked(chunksOf(path)), options);
     }
     if (kept.length > 0) {
       for (const chunk of kept) reader.push(chunk);
     } else if (path !== "-" && isPlain(path)) {
       reader = new HistoryReader({ ...options, bytes: statSync(path).size });
-      for (const chunk of chunksOf(path)) reader.push(chunk);
+      for (const chunk of chunksOf(path)) {
+        reader.push(chunk);
+        if (reader.hasGivenUp) break;
+      }
     } else {
       const isPipe = path === "-" || !statSync(path).isFile();
       for await (const chunk of unpacked(path === "-" ? process.stdin : chunksOf(path))) {
         if (isPipe && kept.length < CHUNKS_KEPT) kept.push(chunk);
         reader.push(chunk);
+        // The draft for --map needs the beginning of a pipe in an unknown format.
+        if (reader.hasGivenUp && (!isPipe || kept.length === CHUNKS_KEPT)) break;
       }
     }
   } catch (error) {
@@ -69,69 +72,6 @@ export async function readHistoryFile(
     return { ok: false, format: null, problems: [{ line: 0, message }], problemCount: 1 };
   }
   return reader.end();
-}
-
-/** A number, a date or a time. */
-const FIGURE = /^\s*-?\d[-+\d.,:/ eETZ]*$/;
-
-/**
- * Reads a table. Unless the module of `--map` says whether there is a header, a first line with a
- * figure is a row, and one whose words return in their columns is refused, so that no row is lost.
- */
-async function readTable(
-  path: string,
-  delimiter: string,
-  options: ReadOptions,
-): Promise<ReadResult> {
-  const { parse } = await import("csv-parse");
-  const parser = parse({
-    delimiter,
-    bom: true,
-    skip_empty_lines: true,
-    relax_quotes: true,
-    info: true,
-  });
-
-  const reader = new HistoryReader(options);
-  const declared = options.map?.header;
-  /** Undefined before the first line, and null if the table has no header. */
-  let names: readonly string[] | null | undefined;
-  let repeatedName: string | undefined;
-
-  type Row = { readonly record: readonly string[]; readonly info: { lines: number } };
-  await pipeline(unpacked(chunksOf(path)), parser, async (rows: AsyncIterable<Row>) => {
-    for await (const { record: cells, info } of rows) {
-      if (names === undefined) {
-        const isHeader = declared ?? !cells.some((cell) => FIGURE.test(cell));
-        names = isHeader ? cells : null;
-        if (isHeader) continue;
-      }
-      repeatedName ??= names?.find((name, column) => name !== "" && name === cells[column]);
-      reader.pushRow(names === null ? cells : nameCells(names, cells), info.lines);
-    }
-  });
-
-  const read = reader.end();
-  if (declared !== undefined || options.map === undefined) return read;
-  if (repeatedName !== undefined) {
-    throw new Error(
-      `the first line may be a header or a row, because ${JSON.stringify(repeatedName)} occurs again in its column (expected "export const header = true" or "export const header = false" in the module of --map)`,
-    );
-  }
-  const note =
-    names === null
-      ? 'the first line was read as a row, so rows are lists ("export const header = true" changes that)'
-      : 'the first line was read as the header ("export const header = false" changes that)';
-  return { ...read, notes: [note, ...(read.notes ?? [])] };
-}
-
-/** The cells of a row by the names of their columns. Columns with the same name form a list. */
-function nameCells(names: readonly string[], cells: readonly string[]) {
-  const byName = new Map<string, string[]>();
-  for (const [column, name] of names.entries()) addTo(byName, name, cells[column]!);
-  return Object.fromEntries(
-    Array.from(byName, ([name, all]) => [name, all.length === 1 ? all[0]! : all] as const),
-  );
 }
 
 const begins = (bytes: Uint8Array, magic: readonly number[]): boolean =>
