@@ -7,19 +7,8 @@ import { isQuorum } from "../../database/quorums.js";
 import type { TemplateFields } from "../../database/templates/protocols.js";
 import { isJsonTemplate } from "../../database/templates/template.js";
 import type { TlsSettings } from "../../database/tls.js";
-import {
-  type CurlRequest,
-  mapPasted,
-  markRequests,
-  type Operation,
-  type Pasted,
-  parseHeader,
-  readCurlLines,
-  refuse,
-  splitWords,
-  TEXTS,
-  UnclearRequest,
-} from "./curl.js";
+import { mapPasted, markRequests, type Pasted, readCurlLines, UnclearRequest } from "./curl.js";
+import { type CurlRequest, type Operation, parseHeader, refuse, splitWords, TEXTS } from "./curl-line.js";
 import { nameServer, takeTlsFlags } from "./tls-flags.js";
 
 export interface PastedTemplates {

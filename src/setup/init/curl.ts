@@ -3,16 +3,15 @@
  * with JSON.
  */
 
-import { parseArgs } from "node:util";
-import { split } from "shlex";
 import { isObject, type Json, parseJson } from "../../../checker/base/json.js";
-import { errorMessage, invalidValue } from "../../../checker/base/text.js";
+import { isTooDeep, TOO_DEEP } from "../../../checker/base/nesting.js";
+import { invalidValue } from "../../../checker/base/text.js";
 import { UsageError } from "../../core/usage-error.js";
 import { isQuorum } from "../../database/quorums.js";
 import type { HttpRequest, HttpTemplate } from "../../database/templates/http.js";
 import { fromBase64 } from "../../database/templates/template.js";
 import type { TlsSettings } from "../../database/tls.js";
-import { nameServer, takeTlsFlags } from "./tls-flags.js";
+import { type CurlRequest, type Operation, parseCurl, parseHeader } from "./curl-line.js";
 
 /** The names under which APIs take a key and a value. */
 const KEY_NAME = /^(?:x-)?(?:key|k|id|name)$/i;
@@ -30,108 +29,6 @@ const ID_NAMES = {
   sequence: /^(?:x-)?(?:seq|sequence|serial)[-_]?(?:num|number|no|id)?$/i,
 };
 
-export const EXAMPLES = {
-  write: `curl -X PUT localhost:8000/kv/foo -d '{"value":"bar"}'`,
-  read: "curl localhost:8000/kv/foo",
-  delete: "curl -X DELETE localhost:8000/kv/foo",
-  cas: `curl localhost:8000/cas/foo -d '{"from":"bar","to":"baz"}'`,
-  dump: "curl localhost:8000/all",
-} as const;
-
-export type Operation = keyof typeof EXAMPLES;
-
-export interface CurlRequest {
-  readonly method: string;
-  readonly port: number;
-  readonly path: string;
-  readonly headers: { readonly [name: string]: string };
-  readonly body: string;
-  readonly tls?: TlsSettings;
-}
-
-export const refuse = (f: Operation, line: string, why: string): UsageError =>
-  new UsageError("invalid options:", [invalidValue(`--${f}`, line, why)]);
-
-/** Splits a command line as a shell does. @throws UsageError */
-export function splitWords(flag: string, line: string): readonly string[] {
-  try {
-    return split(line.replaceAll(/\\\r?\n|\\ (?= *-)/g, " ").replace(/^\s*\$ /, ""));
-  } catch (error) {
-    throw new UsageError("invalid options:", [invalidValue(flag, line, errorMessage(error))]);
-  }
-}
-
-export const TEXTS = { type: "string", multiple: true } as const;
-const DATA = ["data", "data-raw", "data-binary", "data-ascii", "data-urlencode", "json"];
-const CURL_OPTIONS = {
-  ...Object.fromEntries(
-    [...DATA, "url", "connect-timeout", "retry", "resolve"].map((name) => [name, TEXTS]),
-  ),
-  data: { ...TEXTS, short: "d" },
-  request: { ...TEXTS, short: "X" },
-  header: { ...TEXTS, short: "H" },
-  user: { ...TEXTS, short: "u" },
-  form: { ...TEXTS, short: "F" },
-  output: { ...TEXTS, short: "o" },
-  "write-out": { ...TEXTS, short: "w" },
-  "max-time": { ...TEXTS, short: "m" },
-  get: { type: "boolean", short: "G" },
-  insecure: { type: "boolean", short: "k" },
-} as const;
-
-/** Splits `Name: value` into the name and the value. */
-export const parseHeader = (header: string): [string, string] =>
-  /^([^:]*):?\s*(.*)$/.exec(header)!.slice(1) as [string, string];
-
-function parseCurl(f: Operation, line: string): CurlRequest {
-  const words = splitWords(`--${f}`, line);
-  const args = words.slice(1, words.includes("|") ? words.indexOf("|") : undefined);
-  const { tls, others } = takeTlsFlags(args);
-  const { values, positionals } = parseArgs({
-    args: others,
-    options: CURL_OPTIONS,
-    strict: false,
-    allowPositionals: true,
-  });
-  const listValues = (name: string): readonly string[] => [values[name] ?? []].flat().map(String);
-
-  const url = /^(?:(https?):\/\/)?([^/?:]+)(?::(\d+|\{port\}))?([/?].*)?$/.exec(
-    [...listValues("url"), ...positionals][0] ?? "",
-  );
-  if (!/^curl(?:\.exe)?$/.test(words[0] ?? "") || url === null) {
-    throw refuse(f, line, `expected a request over HTTP or HTTPS, such as ${EXAMPLES[f]}`);
-  }
-
-  const data = DATA.flatMap(listValues).join("&");
-  if (data.startsWith("@") || listValues("form").length > 0) {
-    throw refuse(f, line, "expected the body as text after -d");
-  }
-
-  const headers = [
-    ...listValues("header").map(parseHeader),
-    ...listValues("user").map(
-      (user) => ["Authorization", `Basic ${Buffer.from(user).toString("base64")}`] as const,
-    ),
-  ].filter(
-    ([name, value]) => !/^content-(?:length:|type:application\/json$)/i.test(`${name}:${value}`),
-  );
-
-  const [, scheme, host = "", port, target = "/"] = url;
-  if (values["insecure"] === true) tls.insecure = true;
-  const path = target.replace(/^\?/, "/?");
-  const isQuery = values["get"] === true && data !== "";
-  return {
-    method: (
-      listValues("request").at(-1) ?? (data === "" || isQuery ? "GET" : "POST")
-    ).toUpperCase(),
-    port: Number(port) || (scheme === "https" ? 443 : 80),
-    tls: scheme === "https" ? nameServer(tls, host) : undefined,
-    path: isQuery ? `${path}${path.includes("?") ? "&" : "?"}${data}` : path,
-    headers: Object.fromEntries(headers),
-    body: isQuery ? "" : data,
-  };
-}
-
 /** A part of a request that may be the key or the value. */
 interface Slot {
   readonly place: "segment" | "parameter" | "header" | "member" | "name" | "body";
@@ -147,7 +44,7 @@ function mapSlots(request: CurlRequest, replace: (slot: Slot) => string | null):
     replace({ place, name, text }) ?? text;
   const mapParameters = (query: string): string =>
     query.replace(
-      /([^&=]+)=([^&]*)/g,
+      /(?<![^&=])([^&=]+)=([^&]*)/g,
       (_, name: string, text: string) => `${name}=${at("parameter", name, text)}`,
     );
   const mapJson = (json: Json, name: string): string => {
@@ -164,8 +61,10 @@ function mapSlots(request: CurlRequest, replace: (slot: Slot) => string | null):
       );
       return `{${members.join()}}`;
     }
-    if (typeof json === "string") return JSON.stringify(at("member", name, json));
-    return at("member", name, JSON.stringify(json));
+    if (typeof json === "string" && !json.startsWith("\0")) {
+      return JSON.stringify(at("member", name, json));
+    }
+    return at("member", name, JSON.stringify(json).replaceAll(/"\\u0000([^"]*)"/g, "$1"));
   };
 
   const [segments = "", query] = request.path.split(/\?(.*)/);
@@ -175,8 +74,7 @@ function mapSlots(request: CurlRequest, replace: (slot: Slot) => string | null):
   const headers = Object.entries(request.headers).map(
     ([name, text]) => [name, at("header", name, text)] as const,
   );
-  // The cast is safe, because `JSON.parse` gives only JSON values.
-  const json = parseJson(request.body) as Json | undefined;
+  const json = parseBody(request.body);
   const mapText = (text: string): string =>
     /^[\w.-]+=/.test(text) ? mapParameters(text) : text && at("body", "", text);
   return {
@@ -185,6 +83,22 @@ function mapSlots(request: CurlRequest, replace: (slot: Slot) => string | null):
     headers: Object.fromEntries(headers),
     body: json === undefined ? mapText(request.body) : mapJson(json, ""),
   };
+}
+
+/**
+ * Parses a body of JSON, or returns undefined. Each number becomes a text of a null character and
+ * its digits, so that it is sent as it was written.
+ */
+function parseBody(body: string): Json | undefined {
+  const plain = parseJson(body);
+  if (plain === undefined) return undefined;
+  if (isTooDeep(plain)) throw new UsageError("invalid options:", [`a body is ${TOO_DEEP}`]);
+
+  const marked = body.replaceAll(/"(?:[^"\\]|\\.)*"?|-?\d[\d.eE+-]*/g, (token) =>
+    token.startsWith('"') ? token : `"\\u0000${token}"`,
+  );
+  // The cast is safe, because `JSON.parse` gives only JSON values.
+  return JSON.parse(marked) as Json;
 }
 
 function listSlots(request: CurlRequest): readonly Slot[] {
@@ -311,7 +225,7 @@ const isEncodedText = (example: string): boolean => /^[\w ./:-]+$/.test(fromBase
 function markIds(request: CurlRequest): CurlRequest {
   const markText = (text: string, ids: readonly (readonly [string, RegExp])[]): string =>
     text.replaceAll(
-      /([\w-]+)("?[:=]"?)([\w.-]+)/g,
+      /(?<![\w-])([\w-]+)("?[:=]"?)([\w.-]+)/g,
       (whole, name: string, separator: string, example: string) => {
         const [id] = ids.find(([, pattern]) => pattern.test(name)) ?? [];
         const uuidStart = /^[\da-f-]{24}(?=[\da-f]{12}$)/i.exec(example)?.[0] ?? "";

@@ -18,7 +18,7 @@ import type { ClientProgram, DatabaseDefinition } from "../../database/definitio
 import { databaseDefinition } from "../../database/definition-schema.js";
 import { PROTOCOL_NAMES } from "../../database/templates/protocols.js";
 import { markAddresses } from "./commands.js";
-import { splitWords } from "./curl.js";
+import { splitWords } from "./curl-line.js";
 import { setField } from "./learn.js";
 
 /** The options of `kvtest init` that it can also ask for. */
