@@ -18,7 +18,8 @@ import { requireResolved, resolveTest } from "../config/resolve-test.js";
 import { findStatedFailover } from "../core/database.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import { HIDDEN, hideInMessage } from "../core/secrets.js";
-import { findComposeFile, listNestedComposeFiles } from "../database/compose/compose.js";
+import { listNestedComposeFiles } from "../database/compose/compose.js";
+import { findComposeFile } from "../database/compose/compose-file.js";
 import type { DatabaseDefinition } from "../database/definition.js";
 import { DATABASES } from "../database/known/catalogue.js";
 import type { Quorum } from "../database/quorums.js";
@@ -28,7 +29,8 @@ import { describeRunError } from "../harness/worker.js";
 import { FAILOVER_LIMIT_MS } from "../plan/cast.js";
 import { describeSmokeTest } from "../setup/doctor/try-database.js";
 import { type PastedTemplates, readCommands } from "../setup/init/commands.js";
-import { EXAMPLES, UnclearRequest } from "../setup/init/curl.js";
+import { UnclearRequest } from "../setup/init/curl.js";
+import { EXAMPLES } from "../setup/init/curl-line.js";
 import {
   type Answers,
   adoptPorts,

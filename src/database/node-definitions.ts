@@ -6,7 +6,6 @@
 import { existsSync } from "node:fs";
 import { resolve } from "node:path";
 import querystring from "node:querystring";
-import { parseEnv } from "node:util";
 import { mapValues, pickBy } from "es-toolkit";
 import { errorMessage, invalidValue } from "../../checker/base/text.js";
 import { isFolder, isOpen } from "../../nemesis/host/file-boundary.js";
@@ -30,6 +29,7 @@ import { type DescribeField, describeByPath } from "../option.js";
 import { listActionSteps } from "./actions.js";
 import { addressTo, toLaunchTemplate } from "./after-start.js";
 import { translateCompose } from "./compose/compose.js";
+import { listPlainValues } from "./compose/env-file.js";
 import type { DatabaseDefinition } from "./definition.js";
 import { fillVariables, listNamedSecrets, listOtherRequests } from "./definition-secrets.js";
 import { listQuorums, reviewQuorumSettings, setQuorums } from "./quorums.js";
@@ -68,7 +68,7 @@ export function expandDefinition(
 ): ParseResult<ExpandedDefinition> {
   // The nodes may read .env themselves.
   const dotEnv = resolve(cwd, ".env");
-  const ofFile = isOpen(dotEnv) && !isFolder(dotEnv) ? parseEnv(readInput(dotEnv)) : {};
+  const ofFile = isOpen(dotEnv) && !isFolder(dotEnv) ? listPlainValues(readInput(dotEnv)) : {};
   addSecrets(ofFile, "any");
   const withVariables = fillVariables(written, { ...ofFile, ...process.env });
   if (!withVariables.ok) return withVariables;

@@ -9,11 +9,8 @@ import { findNodeAt, resolveLaunchCommand } from "../../src/cluster/node-definit
 import { normalizeOptions } from "../../src/config/options.js";
 import { restoreRecorded } from "../../src/config/recorded.js";
 import { resolveTest } from "../../src/config/resolve-test.js";
-import {
-  findComposeFile,
-  listServices,
-  translateCompose,
-} from "../../src/database/compose/compose.js";
+import { listServices, translateCompose } from "../../src/database/compose/compose.js";
+import { findComposeFile } from "../../src/database/compose/compose-file.js";
 import { createDatabase, type DefinedDatabase } from "../../src/database/create-database.js";
 import type { DatabaseDefinition } from "../../src/database/definition.js";
 import { freshDir } from "../cli/kvtest.js";
@@ -103,7 +100,7 @@ describe("a service", () => {
         "compose.override.yaml": "services: { b: { environment: [NEW=1] } }",
       },
     );
-    const env = { Q: "3", RATIO: "1.0", BOTH: "own", MORE: "x y" };
+    const env = { Q: "3", RATIO: "1", BOTH: "own", MORE: "x y" };
     expect(nodes["a"]?.start).toEqual({ env });
     expect(nodes["b"]?.start).toEqual({
       env: { ...env, NEW: "1" },

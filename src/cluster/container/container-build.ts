@@ -8,6 +8,7 @@ import { createRequire } from "node:module";
 import { basename, dirname, join, relative } from "node:path";
 import { createFolder, isFolder } from "../../../nemesis/host/file-boundary.js";
 import { wrapProgram } from "../../../nemesis/host/sandbox.js";
+import { readInput } from "../../core/inputs.js";
 import { hideSecrets } from "../../core/secrets.js";
 import { ProgramError } from "../installed-program.js";
 import type { Build } from "../launch.js";
@@ -20,6 +21,8 @@ import { type BuildStep, locateDockerfile, type Stage } from "./dockerfile.js";
 export interface Copy {
   readonly from: string;
   readonly to: string;
+  /** The permissions of a file. Default: those that it has. */
+  readonly mode?: number | null;
 }
 
 /** Results of kvtest, and what belongs to this machine. They are copied only if they are named. */
@@ -43,13 +46,13 @@ const isProjectFile = (path: string): boolean =>
 
 /** A cache key for the copies: it changes whenever the result of copying them does. */
 export const describeCopies = (copies: readonly Copy[]): unknown =>
-  copies.map(({ from, to }) => {
+  copies.map(({ from, to, mode }) => {
     const status = fs.lstatSync(from);
-    return status.isDirectory() ? to : [from, to, status.size, status.ctimeMs];
+    return status.isDirectory() ? to : [from, to, status.size, status.ctimeMs, mode];
   });
 
 export function copyFiles(copies: readonly Copy[], layer: string): void {
-  for (const { from, to } of copies) {
+  for (const { from, to, mode } of copies) {
     const status = fs.lstatSync(from);
     createFolder(layer, status.isDirectory() ? to : dirname(to));
     if (!status.isFile() && !status.isSymbolicLink()) continue;
@@ -59,7 +62,7 @@ export function copyFiles(copies: readonly Copy[], layer: string): void {
     if (status.isSymbolicLink()) fs.symlinkSync(fs.readlinkSync(from), target);
     else {
       fs.copyFileSync(from, target);
-      fs.chmodSync(target, (status.mode & 0o777) | 0o600);
+      fs.chmodSync(target, ((mode ?? status.mode) & 0o777) | 0o600);
     }
   }
 }
@@ -92,11 +95,13 @@ const INSTALLERS = [
   "useradd|adduser|groupadd|addgroup|usermod|chown|chgrp|setcap",
 ];
 const INSTALLATION = new RegExp(
-  String.raw`(^|&&|\|\||;|\n)\s*(?:\w+=\S* +)*(?:${INSTALLERS.join("|")})(?=\s|$)(?:'[^']*'|"[^"]*"|>&|[^&;|\n])*`,
+  String.raw`(^|&&|\|\||;|\n)[^\S\n]*(?:\w+=\S* +)*(?:${INSTALLERS.join("|")})(?=\s|$)(?:'[^']*'|"[^"]*"|>&|[^&;|\n])*`,
   "g",
 );
-/** A script that does nothing but remove temporary files, once its installations are left out. */
-const NOTHING_TO_RUN = /^(?:\s|&&|;|true|rm -\w+(?: \/(?:var|tmp|root)\S*)+)*$/;
+/** Whether a command is an installation that was left out, or only removes temporary files. */
+const changesNothing = (command: string): boolean =>
+  /^(?:true|rm -\w+(?: +\/(?:var|tmp|root)\S*)+)?$/.test(command.trim());
+const ARCHIVE = /\.(?:tar(?:\.\w+)?|t[gx]z|tbz2?)$/;
 /** Commands that must not be skipped if they fail: an old program would be tested, or none. */
 const COMPILER =
   /\b(?:build|make|cmake|gcc|g\+\+|clang|javac|mvnw?|gradlew?|tsc|dotnet|go|cargo)(?:\s|$)/;
@@ -122,10 +127,13 @@ export async function buildOnMachine(
 ): Promise<BuiltLayer> {
   const { context } = build;
   const file = relative(".", locateDockerfile(build));
-  const isIgnored = readIgnored(context);
+  const isIgnored = readIgnored(build);
   const modules = join(context, "node_modules");
   const trees = root.listProgramTrees([modules]);
   const offline = explainOfflineBuild();
+
+  const refuse = ({ line }: BuildStep, what: string): ProgramError =>
+    new ProgramError(`${file}, line ${line} needs Docker or podman: ${what}`);
 
   /** Lists the files that a COPY step takes from the folder `from`. */
   const listStep = (
@@ -146,18 +154,21 @@ export async function buildOnMachine(
       const isWanted =
         step.from === null ? (path: string) => isProjectFile(path) && !isIgnored(path) : () => true;
       return matches.flatMap((path) => {
+        if (step.unpacks && ARCHIVE.test(path)) {
+          throw refuse(step, `an ADD that unpacks ${basename(path)} (COPY it, and RUN tar)`);
+        }
         const name = isIntoFolder && !isFolder(path) ? basename(path) : "";
         const to = join("/", step.to, name).replace(/(?<=.)\/$/, "");
-        return listCopies(step.from === null ? fs.realpathSync(path) : path, to, isWanted);
+        const copies = listCopies(step.from === null ? fs.realpathSync(path) : path, to, isWanted);
+        return copies.map((copy) => ({ ...copy, mode: step.mode }));
       });
     });
 
   /** Carries out a RUN step. Resolves with a note if it failed and was skipped, else with null. */
   const run = async (step: BuildStep & { kind: "run" }, folder: string): Promise<string | null> => {
-    const isShell = step.words[0] === "/bin/sh";
-    const original = isShell ? step.words[2]! : step.words.join(" ");
+    const original = step.shell === null ? step.words.join(" ") : step.words.at(-1)!;
     const script = original.replace(INSTALLATION, "$1 true ");
-    if (NOTHING_TO_RUN.test(script)) return null;
+    if (script.split(/&&|[;\n]/).every(changesNothing)) return null;
     const shown = script.replace(/\s+/g, " ").trim();
     if (COMPILER.test(script)) say(`${file}, line ${step.line}: ${shown.slice(0, 100)}`);
 
@@ -187,7 +198,7 @@ export async function buildOnMachine(
 
     const { failed, output } = await runContained(
       wrapProgram({
-        words: isShell ? ["sh", "-c", script] : step.words,
+        words: step.shell === null ? step.words : [...step.shell, script],
         env: { GOFLAGS: "-modcacherw", ...env, PATH: `${env["PATH"]}:${root.STAND_INS}` },
         boundary: { folder, layers: [machine], mounts, cwd: step.workdir, user: "mapped" },
       }),
@@ -208,6 +219,7 @@ export async function buildOnMachine(
   const buildStage = async ({ steps }: Stage): Promise<BuiltLayer> => {
     const sources = new Map<Stage | null, BuiltLayer>([[null, { layer: context, notes: [] }]]);
     for (const step of steps) {
+      if (step.kind === "refused") throw refuse(step, step.why);
       if (step.kind === "copy" && step.from !== null && !sources.has(step.from)) {
         sources.set(step.from, await buildStage(step.from));
       }
@@ -221,9 +233,7 @@ export async function buildOnMachine(
       const notes: (string | null)[] = [];
       for (const step of steps) {
         if (step.kind === "workdir") createFolder(layer, step.path);
-        if (step.kind === "foreign") {
-          notes.push(`${file}, line ${step.line} was skipped: it copies from elsewhere`);
-        }
+        if (step.kind === "skipped") notes.push(`${file}, line ${step.line}: ${step.why}`);
         if (step.kind === "run") notes.push(await run(step, folder));
         if (step.kind !== "copy") continue;
 
@@ -266,13 +276,15 @@ async function findStage(
 }
 
 /** Reads .dockerignore, and returns a function that says whether it excludes a path. */
-function readIgnored(context: string): (path: string) => boolean {
-  const file = join(context, ".dockerignore");
-  if (!fs.existsSync(file)) return () => false;
+function readIgnored(build: Build): (path: string) => boolean {
+  const { context } = build;
+  const files = [`${locateDockerfile(build)}.dockerignore`, join(context, ".dockerignore")];
+  const file = files.find(fs.existsSync);
+  if (file === undefined) return () => false;
 
   const require = createRequire(import.meta.url);
   const create = require("@balena/dockerignore") as typeof import("@balena/dockerignore").default;
-  const text = fs.readFileSync(file, "utf8");
+  const text = readInput(file);
   const rules = create({ ignorecase: false }).add(text);
 
   // If the rules have exceptions, excluded folders are still entered, because an exception may name

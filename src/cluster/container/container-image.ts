@@ -21,7 +21,7 @@ import { explainNoSandbox } from "../../../nemesis/host/sandbox.js";
 import { hideSecrets } from "../../core/secrets.js";
 import { listProgramFolders, ProgramError } from "../installed-program.js";
 import type { Build } from "../launch.js";
-import { type ImageConfig, locateDockerfile, readTcpPorts } from "./dockerfile.js";
+import { ARCHITECTURE, type ImageConfig, locateDockerfile, readTcpPorts } from "./dockerfile.js";
 
 export interface ContainerImage extends ImageConfig {
   /** The name that the user gave. */
@@ -41,8 +41,6 @@ export const locateCache = (): string =>
 
 /** The supported engines, in the order of preference. */
 export const CONTAINER_ENGINES = ["docker", "podman"];
-/** Names of processor architectures in images, where they differ from the names in Node.js. */
-const ARCHITECTURES: { readonly [name: string]: string } = { x64: "amd64", ppc64: "ppc64le" };
 
 /** The PATH of an image that sets none. */
 const DEFAULT_PATH = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
@@ -89,7 +87,7 @@ export async function chooseEngine(): Promise<{ name: string; isRootless: boolea
     if (name === "docker" && info.stdout?.includes("buildahVersion")) continue;
     if (!info.failed) {
       chosenEngine = name;
-      return { name, isRootless: /^\s*rootless(?:: true)?$/m.test(info.stdout) };
+      return { name, isRootless: /^ *rootless(?:: true)?$/m.test(info.stdout) };
     }
     if (info.code !== "ENOENT") problems.push(` (${name}: ${quoteError(info)})`);
   }
@@ -188,7 +186,9 @@ async function copyImage(
     engines ?? requireEngines(name),
   );
 
-  const architecture = ARCHITECTURES[process.arch] ?? process.arch;
+  // Elsewhere than on Linux, the programs run in the engine's machine. Node.js may be emulated, as
+  // one for x64 is on Apple silicon, so only the engine knows the architecture.
+  const architecture = process.platform === "linux" ? ARCHITECTURE : await askArchitecture(engine);
   if (Architecture !== architecture) {
     throw new ProgramError(
       `${name} is an image for ${Architecture}, but this machine is ${architecture}`,
@@ -216,6 +216,17 @@ async function copyImage(
     cmd: Config.Cmd ?? [],
     exposed: readTcpPorts(Object.keys(Config.ExposedPorts ?? {})),
   };
+}
+
+async function askArchitecture(engine: string): Promise<string> {
+  const args =
+    engine === "docker"
+      ? ["version", "--format", "{{.Server.Arch}}"]
+      : ["info", "--format", "{{.Host.Arch}}"];
+  const { stdout } = await execa(engine, args).catch((error: unknown) => {
+    throw new ProgramError(`${engine} does not tell its architecture: ${quoteError(error)}`);
+  });
+  return stdout.trim();
 }
 
 /** Copies the files of an image to the cache, unless they are there, and returns their folder. */

@@ -1,298 +1,266 @@
 /**
- * Reads a Compose file: replaces its variables, and converts each key that Compose allows in
- * several forms to a single form.
+ * Reads a Compose project as `docker compose config` does: finds its files, replaces their
+ * variables, and merges them. test/config/compose-config.system.ts compares the two.
  */
 
 import { existsSync } from "node:fs";
-import { homedir } from "node:os";
-import { dirname, resolve } from "node:path";
-import { parseEnv } from "node:util";
-import { parse } from "yaml";
-import * as z from "zod";
-import { isObject } from "../../../checker/base/json.js";
-import { expandVariables } from "../../cluster/container/variables.js";
+import { basename, delimiter, dirname, join, relative, resolve } from "node:path";
+import { isArray, isObject, type Json, type JsonObject } from "../../../checker/base/json.js";
+import { NESTING_MAX } from "../../../checker/base/nesting.js";
+import { errorMessage } from "../../../checker/base/text.js";
+import type { Build } from "../../cluster/launch.js";
 import { readInput } from "../../core/inputs.js";
-import { addSecrets } from "../../core/secrets.js";
-import { NAMED_NODES_MAX } from "../../core/test-spec.js";
+import { type ComposeYaml, type Path, parseComposeYaml } from "./compose-yaml.js";
+import { mergeService, omitPaths, REMOTE_CONTEXT, toLongForms } from "./merge-services.js";
+import { ProjectVariables, type Variables } from "./project-variables.js";
+import { serviceSchema, type WrittenService } from "./service-schema.js";
 
-type Variables = { readonly [name: string]: string };
-type LookUp = (name: string) => string | undefined;
+type Resolved = "build" | "environment" | "env_file" | "depends_on" | "links" | "profiles";
 
-export type Service = z.output<ReturnType<typeof createServiceSchema>> & {
-  /** The keys that kvtest does not read. */
+export interface Service extends Omit<WrittenService, Resolved> {
+  readonly build: Build | undefined;
+  /** With the variables of `env_file`. */
+  readonly environment: Variables;
+  /** The condition for each service that this one waits for. */
+  readonly depends_on: Variables;
+  /** The names that the `links` of other services give to this one. */
+  readonly linkNames: readonly string[];
+  /** Whether `docker compose up` starts it, which its profiles decide. */
+  readonly isActive: boolean;
+  /** The keys that kvtest does not read, such as `cap_add` or `build.secrets`. */
   readonly otherKeys: readonly string[];
-};
+  /** The keys without which the service would be another program. */
+  readonly refusedKeys: readonly string[];
+}
 
 export interface ComposeFile {
-  /** The services, with absolute paths, and with `env_file` merged into `environment`. */
+  /** The services, with absolute paths. */
   readonly services: { readonly [name: string]: Service };
   /** The value of each ${VARIABLE}; empty if it has none, or different defaults. */
   readonly variables: Variables;
   readonly notes: readonly string[];
 }
 
-/** A longer chain of `extends` is taken for a cycle. */
-const EXTENDS_DEPTH_MAX = 10;
+/** Both lists are in the order in which Compose looks for the files. */
+const FILE_NAMES = ["compose.yaml", "compose.yml", "docker-compose.yml", "docker-compose.yaml"];
+const OVERRIDE_NAMES = ["compose", "docker-compose"].flatMap((stem) => [
+  `${stem}.override.yml`,
+  `${stem}.override.yaml`,
+]);
+
+const findFirst = (folder: string, names: readonly string[]): string | null =>
+  names.map((name) => join(folder, name)).find(existsSync) ?? null;
+
+/** The Compose file in a folder, or null if it has none. */
+export const findComposeFile = (folder: string): string | null => findFirst(folder, FILE_NAMES);
 
 /**
- * Reads a Compose file, with `.env` and the override file next to it. `settings` have precedence
- * over the environment.
+ * Reads a Compose file, with `.env` and the files that Compose would add to it. `settings` have
+ * precedence over the environment.
  * @throws with a line for each problem
  */
-export function readComposeFile(file: string, settings: Variables): ComposeFile {
-  const folder = dirname(resolve(file));
-  const available = {
-    ...readEnvFile(resolve(folder, ".env"), false),
-    ...process.env,
-    ...settings,
-  };
+export function readComposeFile(given: string, settings: Variables): ComposeFile {
+  const file = resolve(given);
+  const variables = new ProjectVariables(dirname(file), settings);
+  const files = listFiles(file, variables);
+  const project = new Project(file, files, variables);
+  const merged = project.mergeFiles();
 
-  const values = new Map<string, Set<string>>();
-  const addValue = (name: string, value: string) => values.get(name)?.add(value);
-  const notes = new Set<string>();
-  const lookUp = (name: string, hasDefault = true): string | undefined => {
-    if (!values.has(name)) values.set(name, new Set());
-    if (available[name] === undefined && !hasDefault) {
-      notes.add(`${name} is not set, so it is empty`);
-    }
-    return available[name];
-  };
-  const expand = (_: string, value: unknown): unknown =>
-    typeof value === "string" ? expandVariables(value, lookUp, addValue) : value;
-
-  const load = (path: string): RawServices => {
-    // Every value is text, so that 1.0 and "no" stay as they are written.
-    const data: unknown = parse(readInput(path), {
-      schema: "failsafe",
-      customTags: ["null"],
-      merge: true,
-      logLevel: "error",
-    });
-    if (!isObject(data) || !isObject(data["services"])) {
-      throw new Error(`${path}: expected "services"`);
-    }
-    if ("include" in data) notes.add("not honoured: include");
-    // The cast is safe, because this is plain data from YAML.
-    return JSON.parse(JSON.stringify(data["services"]), expand) as RawServices;
-  };
-
-  const extend = (services: RawServices, name: string, depth = 0): unknown => {
-    const base = extendsKey.parse(services[name]).extends;
-    if (base === undefined) return services[name];
-    if (depth > EXTENDS_DEPTH_MAX) {
-      throw new Error(`services.${name}.extends: the services extend each other`);
-    }
-    const from = base.file === undefined ? services : load(resolve(folder, base.file));
-    if (from[base.service] === undefined) {
-      throw new Error(`services.${name}.extends: there is no service ${base.service}`);
-    }
-    return merge(extend(from, base.service, depth + 1), services[name]);
-  };
-
-  const override = file.replace(/\.(ya?ml)$/, ".override.$1");
-  const own = load(file);
-  // Merging two objects gives an object.
-  const raw =
-    override !== file && existsSync(override) ? (merge(own, load(override)) as RawServices) : own;
-
-  const schema = createServiceSchema(folder, lookUp);
   const problems: string[] = [];
-  const services = Object.keys(raw).flatMap((name) => {
-    const service = isObject(raw[name]) ? extend(raw, name) : raw[name];
-    const { data, error } = schema.safeParse(service);
+  const written = Object.entries(merged).flatMap(([name, service]) => {
+    const { data, error } = serviceSchema.safeParse(service);
     for (const { path, message } of error?.issues ?? []) {
       problems.push(`${["services", name, ...path].join(".")}: ${message}`);
     }
     if (data === undefined || !isObject(service)) return [];
-    const otherKeys = Object.keys(service).filter((key) => !(key in schema.in.shape));
-    return [[name, { ...data, otherKeys }] as const];
+    const otherKeys = Object.keys(service).filter((key) => !(key in serviceSchema.shape));
+    return [{ name, service: data, otherKeys }];
   });
   if (problems.length > 0) throw new Error(problems.join("\n"));
 
-  const variables = Object.fromEntries(
-    [...values].map(([name, seen]) => [name, seen.size === 1 ? [...seen][0]! : ""]),
-  );
-  return { services: Object.fromEntries(services), variables, notes: [...notes] };
-}
+  const profiles = (variables.get("COMPOSE_PROFILES") ?? "").split(",").map((one) => one.trim());
+  const links = written.flatMap(({ service }) => service.links.map((link) => link.split(":")));
+  const services = written.map(({ name, service, otherKeys }): readonly [string, Service] => {
+    const { context = project.folder, dockerfile, target, args, ...ofBuild } = service.build ?? {};
+    const build = service.build && {
+      context,
+      ...(dockerfile && { dockerfile }),
+      ...(target && { target }),
+      ...(args && { args: variables.complete(args) }),
+    };
+    const linked = service.links.map((link) => [link.split(":")[0]!, "service_started"] as const);
+    const awaited = Object.entries(service.depends_on)
+      .filter(([other, { required }]) => required || Object.hasOwn(merged, other))
+      .map(([other, { condition }]) => [other, condition] as const);
 
-type RawServices = { readonly [name: string]: unknown };
-
-const extendsKey = z.object({
-  extends: z
-    .union([
-      z.string().transform((service) => ({ service, file: undefined })),
-      z.object({ service: z.string(), file: z.string().optional() }),
-    ])
-    .optional(),
-});
-
-/** Merges the value of a key as Compose does: lists are joined, except those that are commands. */
-function merge(below: unknown, above: unknown, key = ""): unknown {
-  const a = key === "environment" ? toPairs(below) : below;
-  const b = key === "environment" ? toPairs(above) : above;
-  const isCommand = ["command", "entrypoint", "test"].includes(key);
-  if (Array.isArray(a) && Array.isArray(b) && !isCommand) return [...a, ...b];
-  if (!isObject(a) || !isObject(b)) return b;
+    const isActive =
+      service.profiles.length === 0 ||
+      ["*", ...service.profiles].some((profile) => profiles.includes(profile));
+    // Compose does not miss the files of a service that it leaves out.
+    const envFiles = service.env_file.filter(
+      ({ path, required }) => (required && isActive) || existsSync(path),
+    );
+    const resolved = {
+      build,
+      environment: variables.readEnvironment(service.environment, envFiles),
+      depends_on: Object.fromEntries([...linked, ...awaited]),
+      linkNames: links.flatMap(([other, alias]) => (other === name ? (alias ?? []) : [])),
+      isActive,
+      otherKeys: [...otherKeys, ...Object.keys(ofBuild).map((key) => `build.${key}`)],
+      refusedKeys: [
+        ...("dockerfile_inline" in ofBuild ? ["build.dockerfile_inline"] : []),
+        ...(REMOTE_CONTEXT.test(context) ? ["a URL as build.context"] : []),
+      ],
+    };
+    return [name, { ...service, ...resolved }];
+  });
   return {
-    ...a,
-    ...Object.fromEntries(
-      Object.entries(b).map(([name, value]) => [name, merge(a[name], value, name)]),
-    ),
+    services: Object.fromEntries(services),
+    variables: variables.listUsed(),
+    notes: [...variables.notes],
   };
 }
 
-/** A list of NAME=VALUE as an object. A name alone has the value null. */
-const toPairs = (list: unknown): unknown =>
-  Array.isArray(list)
-    ? Object.fromEntries(
-        list
-          .map((text) => (/^([^=]*)(?:=(.*))?$/s.exec(String(text)) ?? []).slice(1))
-          .map(([name, value]) => [name, value ?? null]),
-      )
-    : list;
-
-function readEnvFile(file: string, isRequired: boolean): Variables {
-  if (!isRequired && !existsSync(file)) return {};
-  const values: Record<string, string> = {};
-  for (const [name, text] of Object.entries(parseEnv(readInput(file)))) values[name] = String(text);
-  const lookUp: LookUp = (name) => values[name] ?? process.env[name];
-  // Only values with a variable in braces are expanded, because passwords contain dollar signs.
-  const expanded = Object.fromEntries(
-    Object.entries(values).map(([name, text]) => [
-      name,
-      text.includes("${") ? expandVariables(text, lookUp) : text,
-    ]),
-  );
-  addSecrets(expanded, "any");
-  return expanded;
+/** A file with a usual name stands for what Compose reads in its folder. */
+function listFiles(file: string, variables: ProjectVariables): readonly string[] {
+  const folder = dirname(file);
+  const isUsual = FILE_NAMES.includes(basename(file));
+  const listed = variables.get("COMPOSE_FILE");
+  if (listed) {
+    const names = listed.split(variables.get("COMPOSE_PATH_SEPARATOR") || delimiter);
+    const files = names.map((name) => resolve(folder, name));
+    if (isUsual || files.includes(file)) {
+      variables.notes.add(`COMPOSE_FILE is set, so the project is ${names.join(", ")}`);
+      return files;
+    }
+  }
+  const override = isUsual ? findFirst(folder, OVERRIDE_NAMES) : null;
+  return override === null ? [file] : [file, override];
 }
 
-/** The schema of a service. `lookUp` gives the variables that a service names without a value. */
-function createServiceSchema(folder: string, lookUp: LookUp) {
-  const locate = (path: string): string => resolve(folder, path.replace(/^~(?=\/|$)/, homedir()));
-  const text = z.string();
-  const texts = z.array(text);
-  const words = z.union([text, texts], "expected text or a list");
-  const count = z.coerce.number().int().min(0);
-  const instances = count.max(NAMED_NODES_MAX);
-  const variables = z
-    .preprocess(toPairs, z.record(text, text.nullable()).nullish())
-    .transform((pairs): Variables => {
-      const resolved = Object.entries(pairs ?? {}).map(
-        ([name, value]) => [name, value ?? lookUp(name)] as const,
-      );
-      return Object.fromEntries(
-        resolved.flatMap(([name, value]) => (value === undefined ? [] : [[name, value]])),
-      );
+/** The services of one file, in their long forms. */
+interface LoadedFile {
+  readonly services: JsonObject;
+  /** What its paths are relative to. */
+  readonly folder: string;
+  /** The paths below `services` that have `!reset` or `!override`. */
+  readonly replaced: readonly Path[];
+}
+
+/** The files of a project, and those that they extend. */
+class Project {
+  /** The paths in all files of the project are relative to the first. */
+  readonly folder: string;
+  readonly #named: string;
+  readonly #files: readonly string[];
+  readonly #variables: ProjectVariables;
+  readonly #extended = new Map<string, LoadedFile>();
+
+  /** `named` is the file with which the caller introduces the problems. */
+  constructor(named: string, files: readonly string[], variables: ProjectVariables) {
+    this.folder = dirname(files[0]!);
+    this.#named = named;
+    this.#files = files;
+    this.#variables = variables;
+  }
+
+  mergeFiles(): JsonObject {
+    const parsed = this.#files.map((file) => this.#parse(file));
+    const names = parsed.map(({ data }) => (isObject(data) ? data["name"] : null));
+    const name = names.findLast((one) => typeof one === "string");
+    this.#variables.nameProject(
+      name === undefined ? basename(this.folder) : this.#variables.expand(name),
+    );
+
+    let services: JsonObject = {};
+    for (const [index, file] of this.#files.entries()) {
+      const loaded = this.#load(file, parsed[index]!, this.folder);
+      const replacesAll = loaded.replaced.some((path) => path.length === 0);
+      const kept = replacesAll ? {} : omitPaths(services, loaded.replaced);
+      const merged = new Map(Object.entries<Json>(isObject(kept) ? kept : {}));
+      for (const one of Object.keys(loaded.services)) {
+        merged.set(one, mergeService(merged.get(one), this.#extend(loaded, one, 0)));
+      }
+      services = Object.fromEntries(merged);
+    }
+    if (Object.keys(services).length === 0) throw new Error('expected "services"');
+    return services;
+  }
+
+  /** Adds the name of any other file to the lines of an error. */
+  #within<Result>(file: string, read: () => Result): Result {
+    try {
+      return read();
+    } catch (error) {
+      if (file === this.#named) throw error;
+      const lines = errorMessage(error).split("\n");
+      const shown = relative(dirname(this.#named), file);
+      throw new Error(lines.map((line) => `${shown}: ${line}`).join("\n"), { cause: error });
+    }
+  }
+
+  #parse(file: string): ComposeYaml {
+    const text = readInput(file);
+    return this.#within(file, () => parseComposeYaml(text));
+  }
+
+  #load(file: string, { data, replaced }: ComposeYaml, folder: string): LoadedFile {
+    const { services = null, include, volumes } = isObject(data) ? data : { services: data };
+    if (include !== undefined) this.#variables.notes.add("not honoured: include");
+    for (const [name, volume] of Object.entries(isObject(volumes) ? volumes : {})) {
+      if (isObject(volume) && ("driver_opts" in volume || "external" in volume)) {
+        this.#variables.notes.add(`not honoured: the source of the volume ${name} (it starts empty)`);
+      }
+    }
+
+    const expand = (value: Json, path: string): Json => {
+      if (isArray(value)) return value.map((item) => expand(item, path));
+      if (isObject(value)) {
+        const members = Object.entries(value);
+        return Object.fromEntries(members.map(([key, one]) => [key, expand(one, `${path}.${key}`)]));
+      }
+      try {
+        return typeof value === "string" ? this.#variables.expand(value) : value;
+      } catch (error) {
+        throw new Error(`${path}: ${errorMessage(error)}`, { cause: error });
+      }
+    };
+    const expanded = this.#within(file, () => {
+      if (services !== null && !isObject(services)) throw new Error('expected "services"');
+      return Object.entries(services ?? {}).map(([name, service]) => {
+        const own = expand(service, `services.${name}`);
+        return [name, isObject(own) ? toLongForms(own, folder) : own] as const;
+      });
     });
-  const toObject = (key: string) => (value: unknown) =>
-    typeof value === "string" ? { [key]: value } : value;
-  const toKeys = (value: unknown) =>
-    Array.isArray(value) ? Object.fromEntries(value.map((name) => [name, null])) : value;
+    return {
+      services: Object.fromEntries(expanded),
+      folder,
+      replaced: replaced.filter(([top]) => top === "services").map((path) => path.slice(1)),
+    };
+  }
 
-  const build = z.object({
-    context: text.default(".").transform(locate),
-    dockerfile: text.exactOptional(),
-    target: text.exactOptional(),
-    args: variables.exactOptional(),
-  });
+  /** The service with all that it takes from others. */
+  #extend(loaded: LoadedFile, name: string, depth: number): Json {
+    const written = loaded.services[name]!;
+    if (!isObject(written) || written["extends"] === undefined) return written;
+    const { extends: base, ...own } = written;
 
-  const port = z.preprocess(
-    (value) => {
-      if (typeof value !== "string") return value;
-      const [, published, target, protocol] =
-        /(?:(\d*)(?:-\d+)?:)?(\d+)(?:-\d+)?(?:\/(\w+))?$/.exec(value) ?? [];
-      return { published: published || undefined, target, protocol };
-    },
-    z.object({ target: count, published: count.optional(), protocol: text.default("tcp") }),
-  );
+    const refuse = (why: string): never => {
+      throw new Error(`services.${name}.extends: ${why}`);
+    };
+    const { service, file } = isObject(base) ? base : { service: base, file: undefined };
+    if (typeof service !== "string") return refuse("expected the name of a service");
+    if (depth > NESTING_MAX) refuse("the services extend each other");
+    const from = typeof file === "string" ? this.#loadBase(resolve(loaded.folder, file)) : loaded;
+    if (!Object.hasOwn(from.services, service)) refuse(`there is no service ${service}`);
 
-  const volume = z
-    .preprocess(
-      (value) => {
-        if (typeof value !== "string") return value;
-        const [first, target, mode = ""] = value.split(":");
-        return target === undefined
-          ? { target: first }
-          : { source: first, target, read_only: String(/\bro\b/.test(mode)) };
-      },
-      z.object({
-        type: text.optional(),
-        source: text.optional(),
-        target: text,
-        read_only: text.optional(),
-      }),
-    )
-    .transform(({ type, source, target, read_only }) => {
-      const path =
-        source !== undefined && (type === "bind" || /^[./~]/.test(source)) ? locate(source) : null;
-      return {
-        source: path,
-        identity: path ?? source ?? null,
-        target: resolve("/", target),
-        isReadOnly: read_only === "true",
-      };
-    });
+    const replaced = loaded.replaced.filter(([one]) => one === name).map((path) => path.slice(1));
+    return mergeService(omitPaths(this.#extend(from, service, depth + 1), replaced), own);
+  }
 
-  const network = z.object({ aliases: texts.optional(), ipv4_address: text.optional() }).nullable();
-  const envFile = z.preprocess(
-    toObject("path"),
-    z.object({ path: text, required: text.optional() }),
-  );
-
-  return z
-    .object({
-      image: text.optional(),
-      build: z.preprocess(toObject("context"), build.optional()),
-      command: words.nullish().transform((value) => value ?? undefined),
-      entrypoint: words.nullish().transform((value) => value ?? undefined),
-      working_dir: text.optional(),
-      environment: variables.default({}),
-      env_file: z.preprocess((value) => [value ?? []].flat(), z.array(envFile)).default([]),
-      ports: z
-        .array(port)
-        .default([])
-        .transform((ports) => ports.filter(({ protocol }) => protocol === "tcp")),
-      expose: texts.default([]),
-      volumes: z.array(volume).default([]),
-      depends_on: z
-        .preprocess(toKeys, z.record(text, z.object({ condition: text.optional() }).nullable()))
-        .default({})
-        .transform(
-          (dependencies): Variables =>
-            Object.fromEntries(
-              Object.entries(dependencies).map(([name, dependency]) => [
-                name,
-                dependency?.condition ?? "service_started",
-              ]),
-            ),
-        ),
-      healthcheck: z.object({ test: words.optional(), disable: text.optional() }).optional(),
-      restart: text.optional(),
-      container_name: text.optional(),
-      hostname: text.optional(),
-      network_mode: text.optional(),
-      networks: z
-        .preprocess(toKeys, z.record(text, network))
-        .default({})
-        .transform((networks) => ({
-          names: Object.keys(networks).toSorted(),
-          aliases: Object.values(networks).flatMap((joined) => joined?.aliases ?? []),
-          addresses: Object.values(networks).flatMap((joined) => joined?.ipv4_address ?? []),
-        })),
-      profiles: texts.optional(),
-      scale: instances.optional(),
-      deploy: z
-        .looseObject({
-          replicas: instances.optional(),
-          restart_policy: z.object({ condition: text.optional() }).optional(),
-        })
-        .optional(),
-    })
-    .transform(({ env_file, environment, ...service }) => {
-      const read = env_file.flatMap(({ path, required }) =>
-        Object.entries(readEnvFile(locate(path), required !== "false")),
-      );
-      return { ...service, environment: { ...Object.fromEntries(read), ...environment } };
-    });
+  #loadBase(file: string): LoadedFile {
+    const loaded = this.#extended.get(file) ?? this.#load(file, this.#parse(file), dirname(file));
+    this.#extended.set(file, loaded);
+    return loaded;
+  }
 }

@@ -7,17 +7,16 @@
 
 import { existsSync, readdirSync, statSync } from "node:fs";
 import { dirname, join, relative, resolve } from "node:path";
-import { split } from "shlex";
 import { errorMessage } from "../../../checker/base/text.js";
 import { CLIENTS, NODE_NAME } from "../../../nemesis/system.js";
 import { isImageOfProgram } from "../../cluster/container/container.js";
 import {
+  listBaseImages,
   locateDockerfile,
   readDockerfile,
   readTcpPorts,
   type Stage,
 } from "../../cluster/container/dockerfile.js";
-import { expandVariables } from "../../cluster/container/variables.js";
 import type {
   Build,
   Container,
@@ -26,17 +25,9 @@ import type {
   NodeRole,
 } from "../../cluster/launch.js";
 import { escapeBraces } from "../../cluster/node-definition.js";
-import { readInput } from "../../core/inputs.js";
 import { UsageError } from "../../core/usage-error.js";
-import { type ComposeFile, readComposeFile, type Service } from "./compose-file.js";
-
-type Variables = { readonly [name: string]: string };
-
-const FILE_NAMES = ["compose.yaml", "compose.yml", "docker-compose.yaml", "docker-compose.yml"];
-
-/** The Compose file in a folder, or null if it has none. */
-export const findComposeFile = (folder: string): string | null =>
-  FILE_NAMES.map((name) => join(folder, name)).find(existsSync) ?? null;
+import { type ComposeFile, findComposeFile, readComposeFile, type Service } from "./compose-file.js";
+import type { Variables } from "./project-variables.js";
 
 /** The Compose files in the subfolders of a project, down to a place such as deploy/local. */
 export function listNestedComposeFiles(folder: string, depth = 2): readonly string[] {
@@ -130,7 +121,7 @@ export function translateCompose(file: string, options: ComposeOptions = {}): Tr
     started.flatMap(([name, { networks }]) => networks.addresses.map((ip) => [ip, name])),
   );
   const toTemplate = (text: string): string =>
-    escapeBraces(text).replace(/\d+(?:\.\d+){3}/g, (ip) =>
+    escapeBraces(text).replace(/(?<!\d)\d+(?:\.\d+){3}/g, (ip) =>
       addresses.has(ip) ? `{${addresses.get(ip)}.host}` : ip,
     );
 
@@ -142,6 +133,13 @@ export function translateCompose(file: string, options: ComposeOptions = {}): Tr
     const role = roles.get(name)!;
     if (role !== "replica" && corrections[name]?.role === undefined) note(ROLE_NOTES[role], name);
     if (role === "none") return [[name, { role }]];
+
+    const [refused] = service.refusedKeys;
+    if (refused !== undefined) {
+      throw new Error(
+        `services.${name}: kvtest does not support ${refused} (expected a folder with a Dockerfile)`,
+      );
+    }
 
     // Compose builds an image once, and other services may use it by name.
     const build =
@@ -159,6 +157,7 @@ export function translateCompose(file: string, options: ComposeOptions = {}): Tr
       service.container_name,
       service.hostname,
       ...service.networks.aliases,
+      ...service.linkNames,
     ].flatMap((hostName) => hostName ?? []);
     requireValidNames([...listInstances(name), ...hostNames]);
 
@@ -233,8 +232,7 @@ function requireValidNames(names: readonly string[]): void {
 }
 
 function translateStart(service: Service, toTemplate: (text: string) => string): LaunchTemplate {
-  const entrypoint = toWords(service.entrypoint);
-  const words = toWords(service.command);
+  const { entrypoint, command: words } = service;
   const environment = {
     ...(service.hostname && { HOSTNAME: service.hostname }),
     ...service.environment,
@@ -306,8 +304,7 @@ function findOwnImage(
   );
 
   // An image that the Dockerfile builds on is not the one that it makes.
-  const fromLines = readInput(file).match(/^\s*FROM\s.*/gim) ?? [];
-  const bases = fromLines.flatMap((line) => line.split(/\s+/));
+  const bases = listBaseImages(beside);
   const [only = null, ...more] = new Set(
     images.filter((image) => !bases.includes(image) && !isImageOfProgram(image)),
   );
@@ -348,12 +345,12 @@ function guessRoles(
       OBSERVER.test(other) ? [] : (depends_on[name] ?? []),
     );
   // Numbered services are alike, whatever they are called.
-  const stem = (name: string): string => name.replace(/\d+$/, "");
+  const stem = (name: string): string => name.replace(/(?<!\d)\d+$/, "");
   const isAlone = (name: string): boolean => entries.some(([other]) => stem(other) !== stem(name));
 
-  const guess = (name: string, { profiles = [], ports }: Service): NodeRole => {
+  const guess = (name: string, { isActive, ports }: Service): NodeRole => {
     const conditions = findConditions(name);
-    if (profiles.length > 0) return "none";
+    if (!isActive) return "none";
     if (conditions.includes("service_completed_successfully")) return "task";
     if (!isAlone(name)) return "replica";
     if (OBSERVER.test(name)) return conditions.length === 0 ? "none" : "helper";
@@ -378,12 +375,12 @@ function guessRoles(
   return roles;
 }
 
-const toWords = (command: Service["command"]): readonly string[] | undefined =>
-  typeof command === "string" ? split(command) : command;
-
 const isRestarted = ({ restart = "no", deploy }: Service): boolean =>
   !["no", "false"].includes(restart) ||
   (deploy?.restart_policy !== undefined && deploy.restart_policy.condition !== "none");
+
+const URL_WITH_SCHEME = /https?:\/\/[\w.-]+(?::(\d+))?(\/.*)?$/s;
+const ADDRESS = /(?:https?:\/\/[\w.-]+|localhost|127\.0\.0\.1)(?::(\d+))?(\/.*)?$/s;
 
 /**
  * The port and path that a health check requests. Returns null if the check has no URL, and
@@ -391,12 +388,19 @@ const isRestarted = ({ restart = "no", deploy }: Service): boolean =>
  */
 function readHealthCheck({ healthcheck, environment }: Service, stage: Stage | null) {
   const text = [healthcheck?.test ?? stage?.healthCheck ?? ""].flat().join(" ");
-  if (text === "" || text === "NONE" || healthcheck?.disable === "true") return undefined;
-  const expanded = expandVariables(text, (name) => environment[name] ?? stage?.env[name]);
-  const url =
-    /(?:https?:\/\/[\w.-]+|(?<=(?:curl|wget) .*)(?:localhost|127\.0\.0\.1))(?::(\d+))?(\/[^\s'"\\)]*)?(?=[\s'"\\)]|$)/.exec(
-      expanded,
-    );
+  if (text === "" || text === "NONE" || healthcheck?.disable === true) return undefined;
+  // The shell of the check replaces its variables. Other forms stay, and then make no URL.
+  const expanded = text.replaceAll(
+    /\$(?:(\w+)|\{(\w+)(?::?-([^${}]*))?\})/g,
+    (_, plain?: string, braced: string = plain!, otherwise = "") =>
+      (environment[braced] ?? stage?.env[braced]) || otherwise,
+  );
+  // Without a scheme, only a program that speaks HTTP shows that an address is a URL.
+  const address = /(?:curl|wget) /.test(expanded) ? ADDRESS : URL_WITH_SCHEME;
+  const [url = null] = expanded.split(/[\s'"\\)]/).flatMap((word) => {
+    const found = address.exec(word);
+    return found === null ? [] : [found];
+  });
   const usualPort = expanded.includes("https://") ? 443 : 80;
   return url && { port: Number(url[1] ?? usualPort), path: url[2] ?? "/" };
 }
@@ -488,7 +492,7 @@ function startsEmpty(
 
 /** Keys that change nothing that a test can see. */
 const IRRELEVANT =
-  /^(?:x-.*|labels|logging|tty|stdin_open|init|platform|pull_policy|stop_\w+|develop|links|extends)$/;
+  /^(?:(?:build\.)?(?:x-.*|labels)|logging|tty|stdin_open|init|pull_policy|stop_\w+|develop|build\.(?:cache_\w+|no_cache|pull|tags))$/;
 
 /** Lists what a service asks for that kvtest does not honour. */
 function listIgnoredKeys(service: Service, started: readonly NamedService[]): readonly string[] {
