@@ -10,6 +10,7 @@ import type { NeedsLinux } from "../harness/requirements.js";
 import { COMMAND_GROUPS, COMMANDS, type CommandEntry } from "./commands.js";
 import { AlreadyDone, describeFailure, EXIT } from "./exit.js";
 import { guardRepeatedOptions } from "./given-options.js";
+import { guardOutput } from "./guard-output.js";
 import { connectToOutside, OUTSIDE } from "./inside-container.js";
 import { locatePage } from "./pages.js";
 import { hideStatus, showStatus, startDisplay } from "./status.js";
@@ -20,6 +21,7 @@ import { hideStatus, showStatus, startDisplay } from "./status.js";
  */
 export async function runProgram(): Promise<void> {
   handleOutputErrors();
+  guardOutput();
   if (OUTSIDE !== null) connectToOutside(OUTSIDE);
   process.on("uncaughtException", (error) => {
     if (!isForeignCode()) process.exit(reportFailure(error));

@@ -23,6 +23,7 @@ import {
   type SuiteTotals,
 } from "./ci-text.js";
 import { exitCodeOf } from "./exit.js";
+import { printCommand } from "./guard-output.js";
 import { ProgressLine } from "./progress-line.js";
 import { describeSearch } from "./progress-text.js";
 import { handleShutdown } from "./signals.js";
@@ -224,5 +225,5 @@ function report(
   if (process.env["GITHUB_ACTIONS"] !== "true") return;
   // With --json, annotations go to stderr. GitHub's runner reads both streams.
   const stream = flags.json === true ? process.stderr : process.stdout;
-  for (const line of formatAnnotations(results, suite)) stream.write(`${line}\n`);
+  for (const line of formatAnnotations(results, suite)) printCommand(stream, line);
 }

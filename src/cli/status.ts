@@ -7,7 +7,7 @@
 
 import { Worker } from "node:worker_threads";
 import { packageFile } from "../../nemesis/host/package-file.js";
-import { escapeInvisible } from "../diagnosis/format.js";
+import { makeInert } from "../diagnosis/inert-text.js";
 import { SharedOutput } from "./shared-output.js";
 import type { Status } from "./status-thread.js";
 
@@ -31,7 +31,7 @@ export function startDisplay(): void {
 
 /** Says what the command does or waits for, until the next call. */
 export function showStatus(text: string): void {
-  send(escapeInvisible(text).replaceAll("\n", " "));
+  send(makeInert(text.replaceAll("\n", " ")));
 }
 
 /** Leaves the terminal to a question or another process, until the next status. */

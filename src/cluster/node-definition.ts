@@ -12,6 +12,7 @@ import {
   type NodeRole,
   type NodeSpec,
 } from "./launch.js";
+import { isShellScript, quoteInLine } from "./shell-line.js";
 
 /** The names of the nodes with these roles. Empty if the definition does not name its nodes. */
 export const listNodes = (
@@ -115,9 +116,11 @@ export function fillLaunchTemplate(
   node: NodeSpec,
   onUnknown: (placeholder: string, known: readonly string[]) => void = () => undefined,
 ): LaunchCommand & { readonly files: Values } {
-  const fill = (text: string, values: Values): string =>
+  // Only the path may need quotes. A list such as {peers} may be meant as several words.
+  const fill = (text: string, values: Values, isScript = false): string =>
     text.replace(PLACEHOLDER, (whole, name: string | undefined, at: number) => {
       if (name === undefined) return "{";
+      if (isScript && name === "data") return quoteInLine(node.dataDir, text, at);
       if (Object.hasOwn(values, name)) return values[name]!;
       if (text[at - 1] !== "$" && !/^\d+$/.test(name)) onUnknown(whole, Object.keys(values));
       return whole;
@@ -170,9 +173,9 @@ export function fillLaunchTemplate(
   const { firstArgs = [], firstEnv } = node.isRestart === true ? {} : template;
   return {
     command: fill(command, values),
-    args: [...args, ...firstArgs].flatMap((arg) => {
+    args: [...args, ...firstArgs].flatMap((arg, index, all) => {
       if (arg === "{peers...}") return peers;
-      return arg === "{nodes...}" ? nodes : fill(arg, values);
+      return arg === "{nodes...}" ? nodes : fill(arg, values, isShellScript([command, ...all], index + 1));
     }),
     env: fillAll({ ...env, ...firstEnv }),
     files: fillAll(files),

@@ -22,6 +22,7 @@ import {
   mergeNodes,
   resolveNode,
 } from "../cluster/node-definition.js";
+import { isShellScript, quoteInLine } from "../cluster/shell-line.js";
 import { readInput } from "../core/inputs.js";
 import { addSecrets, declareSecrets, isSecretName, showValues } from "../core/secrets.js";
 import type { ParseResult } from "../core/test-spec.js";
@@ -84,11 +85,11 @@ export function expandDefinition(
 
   // Fill the placeholders of settings, and note which settings that uses.
   const used = new Set<string>();
-  const filled = mapTexts(otherFields, (text) =>
-    text.replace(/(?<![\\$])\{([\w-]+)\}/g, (whole, name: string) => {
+  const filled = mapTexts(otherFields, (text, isShellLine) =>
+    text.replace(/(?<![\\$])\{([\w-]+)\}/g, (whole, name: string, at: number) => {
       if (!Object.hasOwn(settings, name) || RESERVED.includes(name)) return whole;
       used.add(name);
-      return settings[name]!;
+      return isShellLine ? quoteInLine(settings[name]!, text, at) : settings[name]!;
     }),
   );
 
@@ -292,16 +293,31 @@ function locateFiles(node: NodeDefinition, cwd: string): NodeDefinition {
   return { ...node, container: { ...node.container, ...paths } };
 }
 
-/** Copies nested data, and applies `change` to every string in it. */
-function mapTexts<T>(data: T, change: (text: string) => string): T {
-  const map = (value: unknown): unknown => {
-    if (typeof value === "string") return change(value);
-    if (Array.isArray(value)) return value.map(map);
+/** The fields of a definition whose text is a line of shell. */
+const SHELL_FIELD =
+  /^(?:actions\/[^/]+(?:\/(?:do|undo))?|repair\/until|shell\/\w+\/run|attach\/commands\/\w+)$/;
+
+/** Copies a definition, and applies `change` to every string in it. */
+function mapTexts<T>(data: T, change: (text: string, isShellLine: boolean) => string): T {
+  const map = (value: unknown, path: readonly string[], command?: unknown): unknown => {
+    if (typeof value === "string") return change(value, SHELL_FIELD.test(path.join("/")));
+    if (Array.isArray(value)) {
+      return value.map((item: unknown, index) =>
+        typeof item === "string"
+          ? change(item, isShellScript([command, ...value], index + 1))
+          : map(item, [...path, String(index)]),
+      );
+    }
     if (typeof value !== "object" || value === null) return value;
-    return Object.fromEntries(Object.entries(value).map(([name, inner]) => [name, map(inner)]));
+    return Object.fromEntries(
+      Object.entries(value).map(([name, inner]) => [
+        name,
+        map(inner, [...path, name], Reflect.get(value, "command")),
+      ]),
+    );
   };
   // The cast is safe, because only texts have changed.
-  return map(data) as T;
+  return map(data, []) as T;
 }
 
 /** Compose services get more time to become ready, because many interpreters start at once. */

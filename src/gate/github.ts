@@ -1,6 +1,7 @@
 /** Formats the results of a suite for GitHub Actions: as annotations, and as a job summary. */
 
 import type { SuiteTest } from "../config/suite.js";
+import { escapeInvisible } from "../diagnosis/format.js";
 import { listKnownNotices, listNotices, type Notice } from "./notices.js";
 import type { TestResult } from "./test-result.js";
 
@@ -37,7 +38,7 @@ export function formatAnnotations(
 
 /** A command ends at a line break, and a property also at a comma or colon. */
 const escapeMessage = (text: string): string =>
-  text.replaceAll("%", "%25").replaceAll("\r", "%0D").replaceAll("\n", "%0A");
+  escapeInvisible(text).replaceAll("%", "%25").replaceAll("\n", "%0A");
 const escapeProperty = (text: string): string =>
   escapeMessage(text).replaceAll(":", "%3A").replaceAll(",", "%2C");
 

@@ -12,6 +12,7 @@ import type { CheckName, RunVerdict } from "../../checker/judge.js";
 import { chooseWorkload } from "../../checker/workload/detect.js";
 import { createLimitChecker } from "../check/limits.js";
 import { chooseCommand } from "../core/test-spec.js";
+import { makeInert } from "../diagnosis/inert-text.js";
 import { explainFindings, listUndecided } from "../diagnosis/diagnosis-text.js";
 import { diagnose, type IllustratedViolation } from "../diagnosis/violations.js";
 import { listNotices } from "../gate/notices.js";
@@ -142,11 +143,11 @@ function toResult(
   isNot: boolean,
 ): MatcherResult {
   if (status === "unknown") {
-    return { pass: isNot, message: () => `unknown whether ${subject} ${what}: ${because}` };
+    return { pass: isNot, message: () => makeInert(`unknown whether ${subject} ${what}: ${because}`) };
   }
   return {
     pass: status === "valid",
-    message: () => `expected that ${subject} ${isNot ? "not " : ""}${what}: ${because}`,
+    message: () => makeInert(`expected that ${subject} ${isNot ? "not " : ""}${what}: ${because}`),
   };
 }
 
