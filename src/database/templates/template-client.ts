@@ -610,7 +610,7 @@ class Connections {
       const named = url.pathname + url.search;
       const key = encodeURIComponent(operands.key ?? "");
       const dropsKey = named === "/" || (request.path.includes(key) && !named.includes(key));
-      const followsPath = isHttp && next.name === at.name && !dropsKey;
+      const followsPath = isHttp && !dropsKey;
       const path = followsPath ? named : request.path;
       options.onRedirect?.(next.name);
       at = next;
