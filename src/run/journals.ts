@@ -15,6 +15,7 @@ import {
   readUndoJournal,
   type UndoJournal,
 } from "../../nemesis/host/undo-journal.js";
+import { UsageError } from "../core/usage-error.js";
 
 export const journalFolder = (): string => join(tmpdir(), `kvtest-nemesis-${findUserId()}`);
 
@@ -61,15 +62,15 @@ let created = 0;
 
 /**
  * Creates the journal for the faults of the run in the directory `run`.
- * @throws if the directory is not private
+ * @throws UsageError if the directory is not private
  */
 export async function createJournal(run: string): Promise<JournalFile> {
   const folder = journalFolder();
   mkdirSync(folder, { recursive: true, mode: 0o700 });
   if (!isPrivate(folder)) {
-    throw new Error(
-      `${folder} can be changed by other users, so nothing is written there; remove it`,
-    );
+    throw new UsageError("cannot record the faults of the run:", [
+      `${folder} can be changed by other users, so nothing is written there; remove it, or set TMPDIR`,
+    ]);
   }
 
   const file = join(folder, `${process.pid}-${Date.now()}-${++created}.jsonl`);
