@@ -249,8 +249,10 @@ export class Cluster implements TestCluster {
     logEnd(formed === null ? "gave up" : "finished");
 
     if (formed === null) {
+      const problem = this.#program.lastProblem?.(null);
+      const quoted = problem === undefined ? "" : `\n  the last error of that check: ${problem}`;
       throw new NodeStartError(
-        `the nodes formed no cluster within ${readyTimeoutMs / 1000} s; their logs: ${join(this.#dir, "logs")}${ALLOW_MORE_TIME}`,
+        `the nodes formed no cluster within ${readyTimeoutMs / 1000} s; their logs: ${join(this.#dir, "logs")}${quoted}${ALLOW_MORE_TIME}`,
       );
     }
   }

@@ -29,9 +29,18 @@ export async function findListeners(processes: ProcessTarget): Promise<readonly 
 
 /**
  * Formats a line for an error message that compares where the node listens with `expected`, where
- * kvtest connects.
+ * kvtest connects. If the two agree, the line quotes `problem`, the error of the ready check.
  */
-export function formatListeners(listeners: readonly Address[], expected: Address): string {
+export function formatListeners(
+  listeners: readonly Address[] | null,
+  expected: Address,
+  problem: string | null,
+): string {
+  const quoted = problem === null ? "" : `\n  its ready check: ${problem}`;
+  const isExpected = ({ host, port }: Address): boolean =>
+    port === expected.port && (host === ANY_HOST || host === expected.host);
+  if (listeners === null || (problem !== null && listeners.some(isExpected))) return quoted;
+
   if (listeners.length === 0) return "\n  it listens on no port";
   const places = new Set(
     listeners.map(({ host, port }) => (host === ANY_HOST ? `port ${port}` : `${host}:${port}`)),

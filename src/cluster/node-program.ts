@@ -46,6 +46,8 @@ export interface NodeProgram {
     at: { readonly name: string; readonly nodeAddress: Address; readonly clientAddress: Address },
     timeoutMs: number,
   ): Promise<boolean>;
+  /** Why `isReady` has last said no about this node, or with null, what `isFormed` has last thrown. */
+  lastProblem?(node: string | null): string | undefined;
   /** The ports that the nodes will listen on. */
   ports(count: number): Promise<readonly number[]>;
   /**

@@ -459,7 +459,8 @@ export class ClusterNode {
       if (error instanceof NodeStartError && readyLine === null) {
         const listeners = await this.#findListeners();
         this.#lastListeners = listeners ?? [];
-        if (listeners !== null) error.message += formatListeners(listeners, this.#options.spec);
+        const problem = error instanceof SlowStart ? program.lastProblem?.(this.name) : null;
+        error.message += formatListeners(listeners, this.#options.spec, problem ?? null);
         if (error instanceof SlowStart) error.message += ALLOW_MORE_TIME;
       }
       await this.kill();

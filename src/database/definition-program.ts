@@ -94,6 +94,16 @@ export function createExternalProgram(options: ExternalProgramOptions): NodeProg
   const launcher = new Launcher(options);
   const findTls = (node: string) => findUncheckedTls(database, node);
 
+  const problems = new Map<string | null, string>();
+  const askFormed = async (): Promise<boolean> => {
+    try {
+      return await formed!(addresses());
+    } catch (error) {
+      problems.set(null, hideSecrets(errorMessage(error)));
+      return false;
+    }
+  };
+
   const readyTimeoutMs = database.readyWithin
     ? toMilliseconds(database.readyWithin)
     : READY_TIMEOUT_MS;
@@ -120,14 +130,19 @@ export function createExternalProgram(options: ExternalProgramOptions): NodeProg
     expectsLoopback: database.network !== "namespaces",
     readyBy: "polling",
     readyTimeoutMs,
-    isReady: (node, timeoutMs) => isNodeReady(database, node, timeoutMs),
+    isReady: async (node, timeoutMs) => {
+      const problem = await explainNodeNotReady(database, node, timeoutMs);
+      if (problem !== null) problems.set(node.name, problem);
+      return problem === null;
+    },
+    lastProblem: (node) => problems.get(node),
     isJoinable: (at) => isJoinable(store, at),
     ports: (count) => launcher.choosePorts(count),
     framing: null,
     openHardware: (spec, hardware) =>
       openExternalHardware({ ...hardware, spec, config, faultKinds, dir, seed, keyPrefix }),
     leader: chooseLeaderSearch(store, addresses),
-    isFormed: formed && (() => answersTrue(() => formed(addresses()), FORMED_REQUEST_TIMEOUT_MS)),
+    isFormed: formed && (() => answersTrue(askFormed, FORMED_REQUEST_TIMEOUT_MS)),
     membership: membership && {
       members: () => retry("no list of members", () => membership.list(addresses())),
       remove: async (node) => {
@@ -245,15 +260,15 @@ function findUncheckedTls(database: DatabaseDefinition, node: string): TlsSettin
 }
 
 /** A link accepts connections even when its node is down, so the node is asked directly. */
-async function isNodeReady(
+async function explainNodeNotReady(
   database: DatabaseDefinition,
   { name, nodeAddress }: { readonly name: string; readonly nodeAddress: Address },
   timeoutMs: number,
-): Promise<boolean> {
+): Promise<string | null> {
   const { role, port, ready } = resolveNode(database, name);
   const listens = role !== "helper" || (port ?? ready) !== undefined;
   const tls = findUncheckedTls(database, name);
-  return !listens || isReady(ready ?? "tcp", { ...nodeAddress, tls }, timeoutMs);
+  return listens ? explainNotReady(ready ?? "tcp", { ...nodeAddress, tls }, timeoutMs) : null;
 }
 
 async function isJoinable(store: Store, at: Endpoint): Promise<boolean> {
