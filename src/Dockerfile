@@ -2,10 +2,10 @@
 # The context is the installed package, or this repository after `npm ci`:
 #
 #     docker build --file src/Dockerfile --tag kvtest .
-FROM node:22-bookworm-slim
+FROM node:22-trixie-slim
 
 RUN apt-get update \
-    && apt-get install -y --no-install-recommends curl faketime iproute2 nftables procps python3 tini \
+    && apt-get install -y --no-install-recommends ca-certificates curl faketime iproute2 nftables procps python3 tini \
     && rm -rf /var/lib/apt/lists/* \
     && mkdir -m 1777 /var/tmp/home \
     && ln -s /opt/kvtest/dist/src/cli/main.js /usr/local/bin/kvtest
@@ -20,6 +20,7 @@ COPY dist /opt/kvtest/dist
 
 # Nodes write to overlays, which neither the container's own files nor a shared folder can hold.
 VOLUME /var/tmp
+ENV LANG=C.UTF-8
 ENV HOME=/var/tmp/home
 ENV KVTEST_VOLUME=/var/tmp
 ENTRYPOINT ["tini", "--"]

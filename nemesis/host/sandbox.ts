@@ -17,6 +17,7 @@ import { once } from "node:events";
 import { text as readAll } from "node:stream/consumers";
 import { errorMessage } from "../../checker/base/text.js";
 import { enterBoundary, type FileBoundary, locateEnv } from "./file-boundary.js";
+import { replaceMissingLocales } from "./locale.js";
 import { NODE_MARKER, NodeProcesses } from "./node-processes.js";
 import { listUserOptions } from "./privileges.js";
 import { readProcessId } from "./processes.js";
@@ -76,6 +77,9 @@ export interface StartedProgram {
   release(): void;
 }
 
+/** Ubuntu has GNU's program under another name. Its own may turn a signal into an exit code. */
+export const TIMEOUT_PROGRAM = '"$(command -v gnutimeout || echo timeout)"';
+
 /**
  * The script that starts the init process, and then the script `INSIDE`. Its arguments are that
  * script and the arguments for it. Descriptor 3 leads to this process.
@@ -86,7 +90,7 @@ mount -t proc proc /proc
 (echo $(($$ - 1)) >/proc/sys/kernel/ns_last_pid)
 script=$1
 shift
-exec timeout --foreground 0 sh -ec "$script" $! "$@"`;
+exec ${TIMEOUT_PROGRAM} --foreground 0 sh -ec "$script" $! "$@"`;
 
 /**
  * The script that sets up the sandbox from within, and then runs the program. Its arguments are the
@@ -126,7 +130,9 @@ export function wrapProgram(options: Omit<ProgramOptions, "stdout" | "stderr">):
 } {
   const { words, prefix = [], asUser = [], sandbox, boundary } = options;
   const inherited =
-    boundary?.layers === undefined ? { ...process.env, ...(boundary && { TMPDIR: "/tmp" }) } : {};
+    boundary?.layers === undefined
+      ? replaceMissingLocales({ ...process.env, ...(boundary && { TMPDIR: "/tmp" }) })
+      : {};
   const env: NodeJS.ProcessEnv = { ...inherited, ...options.env };
 
   // An ordinary user has capabilities only to set up the namespaces. A boundary drops them itself.

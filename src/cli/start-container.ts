@@ -8,6 +8,7 @@ import { execa } from "execa";
 import { isObject } from "../../checker/base/json.js";
 import { errorMessage } from "../../checker/base/text.js";
 import { isWithin, omitNested } from "../../nemesis/host/file-boundary.js";
+import { isLocaleVariable } from "../../nemesis/host/locale.js";
 import { packageFile } from "../../nemesis/host/package-file.js";
 import { describeEnd } from "../../nemesis/host/run-program.js";
 import {
@@ -16,7 +17,7 @@ import {
   locateCache,
   toContainerPath,
 } from "../cluster/container/container-image.js";
-import { buildOwnImage } from "../cluster/container/own-image.js";
+import { buildOwnImage, KEPT_LOGS_VARIABLE } from "../cluster/container/own-image.js";
 import type { Container } from "../cluster/launch.js";
 import { listNodes, resolveNode } from "../cluster/node-definition.js";
 import { findSuiteFile, readConfigFile } from "../config/read-file.js";
@@ -34,8 +35,11 @@ type Engine = Awaited<ReturnType<typeof chooseEngine>>;
 
 const say = (text: string): void => void process.stderr.write(`${escapeInvisible(text)}\n`);
 
-/** The temporary folder of the container. It is outside, because messages name logs in it. */
-const locateTemporary = (): string => join(locateCache(), "tmp");
+/**
+ * Where the container leaves the logs that its messages name. Its temporary folder is its own,
+ * because a shared folder may have another owner, and can hold neither sockets nor private files.
+ */
+const locateKeptLogs = (): string => join(locateCache(), "tmp");
 
 /**
  * Asks for consent, runs the command in a container, and resolves with its exit code.
@@ -71,7 +75,7 @@ export async function continueInContainer(
       "  no filter of seccomp, AppArmor or SELinux, and all of /proc, to give the nodes namespaces",
     );
     say(`  your variables, but no network and no access to ${engine.name}`);
-    say(`  write access to ${written.join(", ")}`);
+    say(`  write access to ${[...written, ...listSummaryFile()].join(", ")}`);
     if (read.length > 0) say(`  read access to ${read.join(", ")}`);
   }
   if (!isAllowed && !(await askForConsent())) {
@@ -89,10 +93,14 @@ export async function continueInContainer(
   const mount = (path: string, mode: string) => `--volume=${path}:${toContainerPath(path)}:${mode}`;
   const mounts = [
     ...read.map((path) => mount(path, "ro")),
-    ...written.map((path) => mount(path, "rw")),
+    ...[...written, ...listSummaryFile()].map((path) => mount(path, "rw")),
   ];
   return runContainer(engine, image, [...options, ...mounts]);
 }
+
+/** The file for the job summary of GitHub Actions, which the runner has created. */
+const listSummaryFile = (): readonly string[] =>
+  [process.env["GITHUB_STEP_SUMMARY"] ?? ""].filter(existsSync);
 
 function listContainers({ definition, cwd, hasOwnImage }: ChosenDatabase): readonly Container[] {
   const { image, bin } = definition;
@@ -115,7 +123,7 @@ function listPaths(
       .filter((value) => typeof value === "string");
   const outputs = [
     ".",
-    locateTemporary(),
+    locateKeptLogs(),
     ...(command.name() === "init" ? command.args : []),
     ...listFlags("out", "like"),
     ...listFlags("junit", "html", "plot").map((file) => dirname(file)),
@@ -215,9 +223,10 @@ status=$?
 pidwait --full 'guardian-process[.]js'
 exit $status`;
 
-/** Whether a variable names files of this machine. Another path may be a setting of the store. */
+/** Whether a variable names files or a locale of this machine. Another path may be a setting of the store. */
 const isAboutMachine = (variable: string, value: string): boolean =>
   /^(?:PATH|HOME|TMPDIR|NODE_OPTIONS|XDG_\w+)$/i.test(variable) ||
+  isLocaleVariable(variable) ||
   (isAbsolute(value) && value.split(delimiter).some(existsSync));
 
 async function runContainer(
@@ -226,7 +235,7 @@ async function runContainer(
   options: readonly string[],
 ): Promise<number> {
   const name = `kvtest-${randomUUID()}`;
-  const endingFile = join(locateTemporary(), `${name}.json`);
+  const endingFile = join(locateKeptLogs(), `${name}.json`);
   const outside: Outside = {
     columns: { stdout: process.stdout.columns, stderr: process.stderr.columns },
     installation: packageFile("."),
@@ -252,8 +261,9 @@ async function runContainer(
     "--pids-limit=-1",
     `--name=${name}`,
     `--workdir=${toContainerPath(process.cwd())}`,
-    `--env=TMPDIR=${toContainerPath(locateTemporary())}`,
+    `--env=${KEPT_LOGS_VARIABLE}=${toContainerPath(locateKeptLogs())}`,
     ...variables,
+    ...listSummaryFile().map((file) => `--env=GITHUB_STEP_SUMMARY=${toContainerPath(file)}`),
     ...options,
   ];
 

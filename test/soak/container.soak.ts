@@ -18,7 +18,7 @@ afterAll(close, 120_000);
 
 beforeAll(async () => {
   const root = freshDir();
-  await execa("debootstrap", ["--variant=minbase", "bookworm", root]);
+  await execa("debootstrap", ["--variant=minbase", "trixie", root]);
   await execa("sh", ["-c", "chmod 755 . && rm -r dev/*"], { cwd: root });
   cpSync(process.execPath, join(root, "usr/bin/node"));
   cpSync(join(realpathSync(findExecutable("npm")!), "../.."), join(root, "opt/npm"), {

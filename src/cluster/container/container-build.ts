@@ -7,6 +7,7 @@ import * as fs from "node:fs";
 import { createRequire } from "node:module";
 import { basename, dirname, join, relative } from "node:path";
 import { createFolder, isFolder } from "../../../nemesis/host/file-boundary.js";
+import { PLAIN_LOCALE, replaceMissingLocales } from "../../../nemesis/host/locale.js";
 import { wrapProgram } from "../../../nemesis/host/sandbox.js";
 import { readInput } from "../../core/inputs.js";
 import { hideSecrets } from "../../core/secrets.js";
@@ -190,11 +191,12 @@ export async function buildOnMachine(
     // Compilers download libraries, so they get the user's settings for proxies and certificates.
     const network = Object.entries(process.env).filter(([name]) => NETWORK_SETTING.test(name));
     const caches = CACHE_VARIABLES.map((name) => [name, join(CACHES, name)]);
-    const env = {
+    const env = replaceMissingLocales({
+      LANG: PLAIN_LOCALE,
       ...root.listLocations(),
       ...Object.fromEntries([...network, ...caches]),
       ...step.env,
-    };
+    });
 
     const { failed, output } = await runContained(
       wrapProgram({

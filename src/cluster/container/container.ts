@@ -9,6 +9,7 @@ import { basename, join, relative, resolve } from "node:path";
 import { execa } from "execa";
 import { errorMessage } from "../../../checker/base/text.js";
 import { createFolder } from "../../../nemesis/host/file-boundary.js";
+import { PLAIN_LOCALE, replaceMissingLocales } from "../../../nemesis/host/locale.js";
 import { USER_ID } from "../../../nemesis/host/privileges.js";
 import { findExecutable } from "../../../nemesis/host/run-program.js";
 import { chooseImageUser, ProgramError } from "../installed-program.js";
@@ -234,7 +235,7 @@ async function prepareStart(container: ContainerNode): Promise<(spec: NodeSpec) 
     const defaults = { HOSTNAME: name, PYTHONUNBUFFERED: "1", PYTHONDONTWRITEBYTECODE: "1" };
     const merged: Variables = {
       ...defaults,
-      ...(image === null && root.listLocations()),
+      ...(image === null && { LANG: PLAIN_LOCALE, ...root.listLocations() }),
       ...config.env,
       ...env,
     };
@@ -248,7 +249,7 @@ async function prepareStart(container: ContainerNode): Promise<(spec: NodeSpec) 
     return {
       command: program,
       args: rest,
-      env: variables,
+      env: image === null ? replaceMissingLocales(variables) : variables,
       root: { layers, mounts, user, cwd: workdir },
     };
   };

@@ -12,7 +12,7 @@ import { USER_ID } from "../../../nemesis/host/privileges.js";
 import { UsageError } from "../../core/usage-error.js";
 import { ProgramError } from "../installed-program.js";
 import type { Container } from "../launch.js";
-import { FROM_CONDA_FORGE, installCommand } from "../packages.js";
+import { createEnvironment, FROM_CONDA_FORGE, installCommand } from "../packages.js";
 import { buildImage, listImages, locateCache, openImage } from "./container-image.js";
 
 interface ImageContents {
@@ -25,6 +25,9 @@ interface ImageContents {
   readonly gid: number;
 }
 
+/** In the container, this names a folder that outlasts it, for logs that the user is to read. */
+export const KEPT_LOGS_VARIABLE = "KVTEST_KEPT_LOGS";
+
 const hash = (text: string): string => createHash("sha256").update(text).digest("hex").slice(0, 16);
 
 /** The name of the image of src/Dockerfile. main.js names the rest of the code by its hashes. */
@@ -32,6 +35,8 @@ export function nameOwnImage(): string {
   const files = ["src/Dockerfile", "package.json", "dist/src/cli/main.js"];
   return `localhost/kvtest:${hash(files.map((file) => readFileSync(packageFile(file), "utf8")).join())}`;
 }
+
+const MICROMAMBA_IMAGE = "docker.io/mambaorg/micromamba:2";
 
 /** The last lines of a failed build say why it has failed. */
 const QUOTED_LINES = 10;
@@ -61,12 +66,20 @@ export async function buildOwnImage(
   const dockerfile = packageFile("src/Dockerfile");
   const lines = [`FROM ${await buildOnce(nameOwnImage(), dockerfile, packageFile("."))}`];
 
-  const installs = [...new Set(packages)]
+  const wanted = [...new Set(packages)];
+  const installs = wanted
     .filter((name) => !FROM_CONDA_FORGE.has(name))
     .map((name) => installCommand(name, "apt-get", true));
   if (installs.length > 0) {
     // PostgreSQL requires that its user has a name.
     lines.push(`RUN apt-get update && ${installs.join(" && ")} && useradd -o -u ${uid} kvtest`);
+  }
+  for (const name of wanted.filter((one) => FROM_CONDA_FORGE.has(one))) {
+    lines.push(
+      `COPY --from=${MICROMAMBA_IMAGE} /bin/micromamba /usr/local/bin/`,
+      `RUN HOME=/root ${createEnvironment(name, `/opt/${name}`)}`,
+      `ENV PATH=$PATH:/opt/${name}/bin`,
+    );
   }
 
   // Root gives the programs of images to another user.

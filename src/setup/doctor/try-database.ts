@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { NO_UNDO_JOURNAL } from "../../../nemesis/host/undo-journal.js";
+import { KEPT_LOGS_VARIABLE } from "../../cluster/container/own-image.js";
 import { hideSecretsInLogs, markLogs } from "../../cluster/log-secrets.js";
 import { NodeStartError } from "../../cluster/node.js";
 import { OWN_PREFIX } from "../../core/client.js";
@@ -42,7 +43,7 @@ export async function tryDatabase<T>(
   { signal, observer }: { readonly signal: AbortSignal; readonly observer?: WaitObserver },
   work: (started: TriedCluster) => Promise<T>,
 ): Promise<T> {
-  const dir = mkdtempSync(join(tmpdir(), "kvtest-smoke-test-"));
+  const dir = mkdtempSync(join(process.env[KEPT_LOGS_VARIABLE] ?? tmpdir(), "kvtest-smoke-test-"));
   const keyPrefix = OWN_PREFIX + Date.now().toString(36);
   const context = {
     test,
