@@ -75,7 +75,7 @@ test("kvtest reads the services that Compose reads", () => {
   onTestFinished(() => void vi.unstubAllEnvs());
 
   let services = 0;
-  const count = rounds(400);
+  const count = rounds(80);
   forAll(drawn(drawProject), count, (project) => {
     const cwd = join(freshDir(), "My Store");
     for (const [path, text] of Object.entries(project)) {

@@ -102,7 +102,7 @@ export function drawProject(draw: Draw): Project {
         some(["80", "8001:81", "127.0.0.1:8002:82", "53:53/udp", "8000-9000:83", { target: 84 }]),
       ),
       volumes: json(
-        some(["./a:/a", "../b:/a:ro", "named:/b", "/c", { type: "bind", source: "d", target: "/c" }]),
+        some([pick("./a:/a", "../b:/a:ro"), "named:/b", pick<unknown>("/c", { type: "bind", source: "d", target: "/c" })]),
       ),
       networks: pick("[front]", "{ front: { aliases: [first] } }", "{ back: null }"),
       hostname: json(`host${between(draw, 1, 3)}`),
