@@ -1,12 +1,12 @@
 /** Finds the programs of external databases on this machine, and their versions. */
 
 import { existsSync, mkdtempSync, readdirSync, realpathSync, rmSync, statSync } from "node:fs";
-import { createRequire } from "node:module";
 import { tmpdir } from "node:os";
 import { basename, join } from "node:path";
 import { canChangeUser } from "../../nemesis/host/privileges.js";
 import { findExecutable, runWithin } from "../../nemesis/host/run-program.js";
 import { type ProgramOptions, wrapProgram } from "../../nemesis/host/sandbox.js";
+import { findLibrary } from "./client-libraries.js";
 import type { RequiredProgram } from "./launch.js";
 import { NodeFiles } from "./node-files.js";
 
@@ -61,18 +61,9 @@ export const findMissingPrograms = (
     return path === null || (findElsewhere === null && basename(realpathSync(path)) === notLinkTo);
   });
 
-/** The npm packages that this installation of kvtest cannot load. */
-export function findMissingPackages(names: readonly string[] = []): readonly string[] {
-  const { resolve } = createRequire(import.meta.url);
-  return names.filter((name) => {
-    try {
-      resolve(name);
-      return false;
-    } catch {
-      return true;
-    }
-  });
-}
+/** The npm packages that kvtest cannot load in a version that it allows. */
+export const findMissingPackages = (names: readonly string[] = []): readonly string[] =>
+  names.filter((name) => findLibrary(name) === null);
 
 /**
  * The first number with a dot that the command prints, such as 3.4.23; null if it fails or prints
@@ -105,7 +96,7 @@ export async function readVersion(
     });
     const { exitCode, stdout, stderr } = await runWithin(VERSION_TIMEOUT_MS, words, { env });
     if (exitCode !== 0) return null;
-    return /\d+(?:\.\d+)+/.exec(`${stdout}\n${stderr}`)?.[0] ?? null;
+    return /(?<!\d)\d+(?:\.\d+)+/.exec(`${stdout}\n${stderr}`)?.[0] ?? null;
   } catch {
     return null;
   } finally {

@@ -3,6 +3,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { packageFile } from "../../nemesis/host/package-file.js";
 import type { Obstacle } from "../cluster/private-network.js";
+import { describeMissingLibrary, specifyLibrary } from "./client-libraries.js";
 import { findMissingPackages, findMissingPrograms } from "./installed-program.js";
 import type { ClusterDefinition } from "./launch.js";
 
@@ -38,14 +39,24 @@ const PACKAGES: {
 /** Packages that most distributions do not have, while conda-forge has many versions of them. */
 export const FROM_CONDA_FORGE: ReadonlySet<string> = new Set(["mongodb", "mysql-server"]);
 
-const createEnvironment = (tool: string, what: string): string =>
-  `${tool} create -y -p ~/${what} --override-channels -c conda-forge ${what}`;
+/** The command that installs such a package into a folder of its own. */
+export const createEnvironment = (what: string, folder: string): string =>
+  `micromamba create -y -p ${folder} --override-channels -c conda-forge ${what}`;
 
-/** The commands that install a package on GitHub's runners, which have conda. */
-export const listWorkflowCommands = (what: string): readonly string[] =>
-  FROM_CONDA_FORGE.has(what)
-    ? [createEnvironment("conda", what), `echo ~/${what}/bin >> "$GITHUB_PATH"`]
-    : [installCommand(what, "apt-get", false)];
+/** The steps of a workflow that install these packages on GitHub's runners, which have no conda. */
+export function listWorkflowSteps(packages: readonly string[]): readonly string[] {
+  const commands = [...new Set(packages)].flatMap((what) =>
+    FROM_CONDA_FORGE.has(what)
+      ? [createEnvironment(what, `~/${what}`), `echo ~/${what}/bin >> "$GITHUB_PATH"`]
+      : [installCommand(what, "apt-get", false)],
+  );
+  const needsMicromamba = packages.some((what) => FROM_CONDA_FORGE.has(what));
+  return [
+    ...(needsMicromamba ? ["- uses: mamba-org/setup-micromamba@v3"] : []),
+    "- run: |",
+    ...commands.map((command) => `    ${command}`),
+  ];
+}
 
 /** Detects the package manager from the text of /etc/os-release. Returns null if it is unknown. */
 export function detectPackageManager(
@@ -75,7 +86,7 @@ export function installCommand(
   isRoot: boolean,
 ): string {
   if (FROM_CONDA_FORGE.has(what)) {
-    return `${createEnvironment("micromamba", what)} && PATH=~/${what}/bin:$PATH`;
+    return `${createEnvironment(what, `~/${what}`)} && PATH=~/${what}/bin:$PATH`;
   }
   if (manager === null) return `install ${what} with the package manager of this system`;
 
@@ -117,7 +128,7 @@ export const listMissing = ({
     ({ command, package: name }) => `${command} not found: ${installHere(name)}, or use --db-image`,
   ),
   ...findMissingPackages(packages).map(
-    (name) => `npm package ${name} not found: ${installFromNpm(name)}`,
+    (name) => `npm package ${describeMissingLibrary(name)}: ${installFromNpm(specifyLibrary(name))}`,
   ),
 ];
 

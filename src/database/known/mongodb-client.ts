@@ -15,6 +15,7 @@ import { sameJson } from "../../../checker/base/json.js";
 import { isReadOnlyTxn } from "../../../checker/base/micro-op.js";
 import { errorMessage } from "../../../checker/base/text.js";
 import type { Json } from "../../../checker/history/event.js";
+import { loadLibrary } from "../../cluster/client-libraries.js";
 import type { Address } from "../../core/endpoint.js";
 import {
   applySteps,
@@ -76,8 +77,7 @@ export class MemberConnection {
     { host, port }: Address,
     writeConcern?: WriteConcernSettings,
   ): Promise<MemberConnection> {
-    // An optional package, loaded only when MongoDB is tested.
-    const { MongoClient } = await import("mongodb");
+    const { MongoClient } = loadLibrary("mongodb");
     const client = new MongoClient(`mongodb://${host}:${port}`, {
       directConnection: true,
       retryWrites: false,

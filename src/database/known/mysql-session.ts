@@ -2,6 +2,7 @@
 
 import type { Connection, ResultSetHeader } from "mysql2/promise";
 import { errorMessage } from "../../../checker/base/text.js";
+import { loadLibrary } from "../../cluster/client-libraries.js";
 import type { Address } from "../../core/endpoint.js";
 import { setting } from "../../option.js";
 import { DefiniteError, type DefiniteErrorName } from "../definition.js";
@@ -37,8 +38,7 @@ export async function openMysqlSession(
   { host, port }: Address,
   isolation?: string,
 ): Promise<SqlSession> {
-  // An optional package, loaded only when MySQL or MariaDB is tested.
-  const { createConnection } = await import("mysql2/promise");
+  const { createConnection } = loadLibrary("mysql2/promise");
   let session: MysqlSession | null = null;
   try {
     const options = { host, port, user: "root", database: DATABASE, connectTimeout: 5_000 };

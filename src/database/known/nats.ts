@@ -6,6 +6,7 @@ import type { KV, NatsConnection, NatsError } from "nats";
 import { errorMessage } from "../../../checker/base/text.js";
 import type { Json } from "../../../checker/history/event.js";
 import { replaceFile } from "../../../nemesis/host/files.js";
+import { loadLibrary } from "../../cluster/client-libraries.js";
 import type { LaunchCommand, NodeSpec } from "../../cluster/launch.js";
 import { setting } from "../../option.js";
 import {
@@ -106,8 +107,7 @@ interface Address {
 
 /** @throws DefiniteError("unreachable") */
 async function openConnection({ host, port }: Address): Promise<NatsConnection> {
-  // An optional package, loaded only when NATS is tested.
-  const { connect } = await import("nats");
+  const { connect } = loadLibrary("nats");
   const options = {
     servers: `${host}:${port}`,
     timeout: REQUEST_TIMEOUT_MS,
@@ -222,11 +222,17 @@ class BucketConnection {
   }
 
   /** The first message of the log from this sequence number on, as the leader has it. */
-  async readNext(log: string, from: number): Promise<LogEntry | null> {
-    const request = JSON.stringify({
-      seq: Math.max(from, 1),
-      next_by_subj: `$KV.${BUCKET}.${log}.*`,
-    });
+  readNext(log: string, from: number): Promise<LogEntry | null> {
+    return this.#readMessage({ seq: Math.max(from, 1), next_by_subj: `$KV.${BUCKET}.${log}.*` });
+  }
+
+  /** The revision and the value of a key, or null if it has none. */
+  readLatest(key: string): Promise<LogEntry | null> {
+    return this.#readMessage({ last_by_subj: `$KV.${BUCKET}.${key}` });
+  }
+
+  async #readMessage(query: object): Promise<LogEntry | null> {
+    const request = JSON.stringify(query);
     const options = { timeout: REQUEST_TIMEOUT_MS };
     const reply = await this.#connection.request(
       `$JS.API.STREAM.MSG.GET.${STREAM}`,
@@ -254,13 +260,19 @@ function createClient(at: Address, reads: string): DatabaseClient {
   const read = async (
     key: string,
   ): Promise<{ readonly value: Json; readonly revision: number }> => {
-    const { bucket } = await connection.get();
+    const session = await connection.get();
+    const { bucket } = session;
     // A leader that is cut off answers reads for up to 20 s, but cannot acknowledge a write. So a
     // write before the read shows that the leader is current.
     if (reads === "sync") await bucket.put(`${key}-sync`, "null");
-    const entry = await bucket.get(key);
-    if (entry === null) return { value: null, revision: 0 };
-    return { value: entry.json<Json>(), revision: entry.revision };
+    if (reads === "direct") {
+      const entry = await bucket.get(key);
+      return { value: entry?.json<Json>() ?? null, revision: entry?.revision ?? 0 };
+    }
+
+    // Here the library would return null for every 404, also if the whole stream is not found.
+    const [revision, value] = (await session.readLatest(key)) ?? [0, null];
+    return { value, revision };
   };
 
   return {

@@ -3,6 +3,7 @@
 import type { Duplex } from "node:stream";
 import type { Client, QueryResult } from "pg";
 import { errorMessage } from "../../../checker/base/text.js";
+import { loadLibrary } from "../../cluster/client-libraries.js";
 import { DefiniteError, type DefiniteErrorName } from "../definition.js";
 import type { SqlDialect, SqlSession } from "./sql-client.js";
 
@@ -27,8 +28,7 @@ interface SessionOptions {
 /** @throws DefiniteError if the server cannot be reached */
 export async function openPostgresSession(options: SessionOptions): Promise<SqlSession> {
   const { host, port, password } = options;
-  // An optional package, loaded only when PostgreSQL is tested.
-  const { default: pg } = await import("pg");
+  const pg = loadLibrary("pg");
   const client = new pg.Client({
     host,
     port,

@@ -2,9 +2,10 @@
 
 import { chmodSync, existsSync } from "node:fs";
 import { join } from "node:path";
-import type { ChannelModel, ConfirmChannel } from "amqplib";
+import type { ChannelModel, ConfirmChannel, Message } from "amqplib";
 import { errorMessage } from "../../../checker/base/text.js";
 import { replaceFile } from "../../../nemesis/host/files.js";
+import { loadLibrary } from "../../cluster/client-libraries.js";
 import { findProgram } from "../../cluster/installed-program.js";
 import type { LaunchCommand, NodeSpec } from "../../cluster/launch.js";
 import { OWN_PREFIX } from "../../core/client.js";
@@ -202,8 +203,7 @@ class QueueConnection {
 
   /** @throws DefiniteError("unreachable") */
   static async open({ host, port }: Address): Promise<QueueConnection> {
-    // An optional package, loaded only when RabbitMQ is tested.
-    const { connect } = await import("amqplib");
+    const { connect } = loadLibrary("amqplib");
     try {
       const model = await connect(
         { hostname: host, port, heartbeat: 2 },
@@ -254,15 +254,31 @@ function createClient(at: Address, type: string): DatabaseClient {
       }
 
       const content = Buffer.from(JSON.stringify(step[2]));
-      await new Promise<void>((resolve, reject) => {
-        channel.publish("", queue, content, { persistent: true }, (error: unknown) =>
-          error === null || error === undefined
-            ? resolve()
-            : reject(new Error(errorMessage(error))),
-        );
-      });
+      if (!(await publish(channel, queue, content))) {
+        declared = null;
+        throw new DefiniteError("unreachable", "no queue took the message");
+      }
       return [step];
     },
     close: () => connection.close(),
   };
+}
+
+/**
+ * Resolves with whether a queue has taken the message. The broker also confirms a message that no
+ * queue took, but returns a mandatory one first.
+ */
+function publish(channel: ConfirmChannel, queue: string, content: Buffer): Promise<boolean> {
+  let isReturned = false;
+  const onReturn = (message: Message): void => {
+    isReturned ||= content.equals(message.content);
+  };
+  channel.on("return", onReturn);
+  return new Promise<boolean>((resolve, reject) => {
+    channel.publish("", queue, content, { persistent: true, mandatory: true }, (error: unknown) =>
+      error === null || error === undefined
+        ? resolve(!isReturned)
+        : reject(new Error(errorMessage(error))),
+    );
+  }).finally(() => channel.off("return", onReturn));
 }

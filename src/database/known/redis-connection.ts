@@ -4,6 +4,7 @@
  */
 
 import { errorMessage } from "../../../checker/base/text.js";
+import { findLibrary, loadLibrary } from "../../cluster/client-libraries.js";
 import type { Address } from "../../core/endpoint.js";
 import { DefiniteError } from "../database-client.js";
 import { createTlsOptions, type TlsSettings } from "../tls.js";
@@ -14,9 +15,11 @@ export type RedisReply = string | number | null | Error | readonly RedisReply[];
 export class RedisError extends Error {}
 
 async function createTemplate() {
-  const { createClient, ErrorReply } = await import("@redis/client");
+  const { createClient, ErrorReply } = loadLibrary("@redis/client");
+  // Version 5 speaks RESP 2 by default. If it is told so, it sends HELLO before kvtest can log in.
+  const isVersion5 = findLibrary("@redis/client")!.version.startsWith("5.");
   const template = createClient({
-    RESP: 2,
+    RESP: isVersion5 ? undefined : 2,
     disableOfflineQueue: true,
     disableClientInfo: true,
     commandOptions: { timeout: undefined },

@@ -10,6 +10,7 @@ import * as z from "zod";
 import { isArray, isObject, type Json } from "../../../checker/base/json.js";
 import { parseDecimal, parseExactJson } from "../../../checker/base/numbers.js";
 import { errorMessage } from "../../../checker/base/text.js";
+import { loadLibrary } from "../../cluster/client-libraries.js";
 import type { Exchange, Reply } from "../../core/client.js";
 import { formatText } from "../../core/encoding.js";
 import type { Parsed } from "../../core/fields.js";
@@ -106,7 +107,7 @@ export const GRPC: Protocol<GrpcTemplate> = {
     let client: Client | null = null;
     return {
       async send(request, { signal, bytesMax }) {
-        const { Client: Channel, credentials, connectivityState } = await import("@grpc/grpc-js");
+        const { Client: Channel, credentials, connectivityState } = loadLibrary("@grpc/grpc-js");
         signal.throwIfAborted();
         if (client?.getChannel().getConnectivityState(false) !== connectivityState.READY) {
           // The channel is replaced, because a new channel connects at once, without a back-off.
@@ -139,7 +140,7 @@ export const GRPC: Protocol<GrpcTemplate> = {
 
 /** Waits until the node has accepted the channel. No request was sent if this throws. */
 async function awaitReady(client: Client, signal: AbortSignal): Promise<void> {
-  const { IDLE, CONNECTING, READY, SHUTDOWN } = (await import("@grpc/grpc-js")).connectivityState;
+  const { IDLE, CONNECTING, READY, SHUTDOWN } = loadLibrary("@grpc/grpc-js").connectivityState;
   const channel = client.getChannel();
   for (;;) {
     const state = channel.getConnectivityState(true);
@@ -174,7 +175,7 @@ async function sendUnary(
   }: Pick<Exchange["request"], "method" | "headers"> & { message: Buffer },
   signal: AbortSignal,
 ): Promise<Buffer | ServiceError> {
-  const { Metadata } = await import("@grpc/grpc-js");
+  const { Metadata } = loadLibrary("@grpc/grpc-js");
   const metadata = new Metadata();
   for (const [name, value] of Object.entries(headers)) metadata.set(name, value);
 
@@ -202,7 +203,7 @@ async function call(
   request: Exchange["request"],
   signal: AbortSignal,
 ): Promise<Reply> {
-  const { status } = await import("@grpc/grpc-js");
+  const { status } = loadLibrary("@grpc/grpc-js");
   const input = method.resolvedRequestType!;
   const output = method.resolvedResponseType!;
   // The smoke test has checked that the body is JSON.
@@ -289,7 +290,7 @@ function toField({ name, type, resolvedType }: Field, value: Json): unknown {
 }
 
 async function findMethod(root: Root, service: string, name: string): Promise<Method> {
-  const { Service, Namespace } = (await import("protobufjs")).default;
+  const { Service, Namespace } = loadLibrary("protobufjs");
   const list = (part: object): readonly Method[] => {
     if (part instanceof Service) return part.methodsArray;
     return part instanceof Namespace ? part.nestedArray.flatMap(list) : [];
@@ -315,7 +316,7 @@ async function loadFiles(
   { proto = [], importPaths = [] }: GrpcTemplate,
   cwd: string,
 ): Promise<Root> {
-  const root = new (await import("protobufjs")).default.Root();
+  const root = new (loadLibrary("protobufjs").Root)();
   root.resolvePath = (origin, file) =>
     [...importPaths, ".", dirname(origin)].map((dir) => resolve(cwd, dir, file)).find(existsSync) ??
     file;
@@ -338,9 +339,9 @@ const REFLECTION = `syntax = "proto3";
 
 /** Asks a node for the file that declares the service, and for all that it imports. */
 async function reflect(client: Client, service: string): Promise<Root> {
-  const { default: protobuf } = await import("protobufjs");
-  const { default: descriptor } = await import("protobufjs/ext/descriptor/index.js");
-  const { status } = await import("@grpc/grpc-js");
+  const protobuf = loadLibrary("protobufjs");
+  const descriptor = loadLibrary("protobufjs/ext/descriptor/index.js");
+  const { status } = loadLibrary("@grpc/grpc-js");
   const { root } = protobuf.parse(REFLECTION);
 
   // The casts follow the messages in REFLECTION.

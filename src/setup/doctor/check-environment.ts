@@ -20,8 +20,9 @@ import { explainNoDataDisk } from "../../../nemesis/host/data-disk.js";
 import { findFaketime } from "../../../nemesis/host/faketime.js";
 import { createFaultyDisk, explainNoDiskFaults } from "../../../nemesis/host/faulty-disk.js";
 import { describeEnd, findExecutable, runWithin } from "../../../nemesis/host/run-program.js";
-import { explainNoSandbox, startProgram } from "../../../nemesis/host/sandbox.js";
+import { explainNoSandbox, startProgram, TIMEOUT_PROGRAM } from "../../../nemesis/host/sandbox.js";
 import { poll } from "../../../nemesis/timeout.js";
+import { specifyLibrary } from "../../cluster/client-libraries.js";
 import { explainOfflineBuild } from "../../cluster/container/build-network.js";
 import { CONTAINER_ENGINES } from "../../cluster/container/container-image.js";
 import { explainNoPowerFailure } from "../../cluster/fault-support.js";
@@ -61,6 +62,7 @@ const FREE_GB_MIN = 0.2;
 
 /** Features that exist on Linux only, and what does not work without them. */
 const LINUX_ONLY = {
+  "signals in sandboxes": "nodes have no sandbox",
   "network namespaces":
     "partitions cut only the links to {peers}, and databases that need their own addresses cannot run",
   libfaketime: "no clock faults in external databases",
@@ -101,6 +103,7 @@ export async function checkEnvironment(db: string | null): Promise<readonly Envi
     ["ports", "needed", ports],
     ["disk", "needed", disk],
     ["process states", "needed", () => processStates(install("procps"))],
+    ["signals in sandboxes", "useful", () => signals(install("gnu-coreutils"))],
     ["cores and memory", "useful", size],
     ["root", "useful", () => root(isRoot)],
     [
@@ -213,7 +216,7 @@ async function findPrograms(database: KnownDatabase): Promise<Found> {
   const wanted = missingPrograms.length === 0 ? programs : missingPrograms;
   const install = [
     ...new Set(wanted.map((required) => installHere(required.package))),
-    ...findMissingPackages(packages).map(installFromNpm),
+    ...findMissingPackages(packages).map(specifyLibrary).map(installFromNpm),
   ].join(" && ");
 
   if (missing.length === 0) {
@@ -298,6 +301,19 @@ async function processStates(install: string): Promise<Found> {
     "evidence that nodes were killed or paused",
     install,
   );
+}
+
+/** A node runs under `timeout`, which must end by the same signal as the node. */
+async function signals(install: string): Promise<Found> {
+  const script = `exec ${TIMEOUT_PROGRAM} --foreground 0 sh -c 'kill -s TERM $$'`;
+  const { signal, exitCode } = await runWithin(10_000, ["sh", "-c", script]);
+  if (signal === "SIGTERM") return available("passed on");
+  return {
+    status: "broken",
+    detail: `timeout turns SIGTERM into the exit code ${exitCode}, as that of Rust coreutils 0.8 does`,
+    impact: "a node that dies of a signal is reported with an exit code",
+    install,
+  };
 }
 
 const gb = (bytes: number): string => (bytes / 2 ** 30).toFixed(1);

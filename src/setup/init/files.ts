@@ -2,8 +2,9 @@
 
 import { Document, visit } from "yaml";
 import { isObject } from "../../../checker/base/json.js";
+import { pinLibrary } from "../../cluster/client-libraries.js";
 import { RAW_LOGS_MARK } from "../../cluster/log-secrets.js";
-import { listWorkflowCommands } from "../../cluster/packages.js";
+import { listWorkflowSteps } from "../../cluster/packages.js";
 import { hideSecrets } from "../../core/secrets.js";
 import type { DatabaseDefinition } from "../../database/definition.js";
 import type { KnownDatabase } from "../../database/known/built-in.js";
@@ -216,9 +217,7 @@ export const listOwnSteps = (definition: DatabaseDefinition): WorkflowSteps => (
 
 /** For a database that kvtest knows: installs its packages. */
 export function listSteps({ programs = [], packages = [] }: DatabaseDefinition): WorkflowSteps {
-  const commands = programs.flatMap((program) => listWorkflowCommands(program.package));
-  const install = ["- run: |", ...[...new Set(commands)].map((command) => `    ${command}`)];
-  return { install, packages };
+  return { install: listWorkflowSteps(programs.map((program) => program.package)), packages };
 }
 
 /** The GitHub repository variable that locates kvtest, unless package.json lists it. */
@@ -233,7 +232,7 @@ function listInstallLines(packages: readonly string[], usesNpm: boolean) {
 
   const source = `"\${${SOURCE_VARIABLE}:?expected the URL of the archive of kvtest}"`;
   return [
-    `- run: npm install --global ${[source, ...packages].join(" ")}`,
+    `- run: npm install --global ${[source, ...packages.map(pinLibrary)].join(" ")}`,
     "  env:",
     `    ${SOURCE_VARIABLE}: \${{ vars.${SOURCE_VARIABLE} }} # CHANGE: set this variable, or write the URL here`,
   ];
@@ -253,10 +252,10 @@ jobs:
     runs-on: ubuntu-latest
     timeout-minutes: 20
     steps:
-      - uses: actions/checkout@v4
-      - uses: actions/setup-node@v4
+      - uses: actions/checkout@v7
+      - uses: actions/setup-node@v7
         with:
-          node-version: 20
+          node-version: 24
       - run: | # Every node gets its own network, without root.
           sudo apt-get update && sudo apt-get install -y iproute2 nftables
           sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
@@ -265,7 +264,7 @@ jobs:
       - run: ${usesNpm ? "npx " : ""}kvtest ci ${suite} --for 5m --junit kvtest.xml${formatSecrets(secrets)}
       - run: find . -name ${RAW_LOGS_MARK} -execdir rm -rf logs ';' # If kvtest was killed, it has not hidden the secrets in these.
         if: always()
-      - uses: actions/upload-artifact@v4
+      - uses: actions/upload-artifact@v7
         if: always()
         with:
           name: kvtest
