@@ -49,7 +49,7 @@ const CHECKERS: readonly (readonly [workload: StatedWorkload, member: RegExp])[]
   ["set-full", /:stable-count\s/],
   [
     "total-queue",
-    /:duplicated-count\s[^{}]*:recovered-count\s|:recovered-count\s[^{}]*:duplicated-count\s/,
+    /:(duplicated|recovered)-count\s(?:(?!:\1-count\s)[^{}])*?:(?!\1)(?:duplicated|recovered)-count\s/,
   ],
   ["set", /:recovered\s+"#\{/],
   ["pn-counter", /:reads\s+\[\[-?\d+ -?\d+ -?\d+\]/],
@@ -61,7 +61,7 @@ const CHECKERS: readonly (readonly [workload: StatedWorkload, member: RegExp])[]
  * store. Any of them may be empty.
  */
 export function parseJepsenTest({ log = "", results = "", name = "" }): JepsenTest {
-  const command = /^lein run test .*--bin .*$/m.exec(log)?.[0];
+  const command = /^lein run test (?=.*--bin ).*/m.exec(log)?.[0];
   const option = (flag: string): string | undefined =>
     new RegExp(` (?:${flag})[ =](\\S+)`).exec(command ?? "")?.[1];
 

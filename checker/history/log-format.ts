@@ -21,7 +21,7 @@ import { INVOKE, NEMESIS, TRUE } from "./values.js";
 export const LOGGED = /\s:(?<=(?:^|[\s:\]-])(\d+|:nemesis)\s+:)(invoke|ok|fail|info)\s+[:"[(]\S/;
 
 /** Matches the name of a logger at the end of the text that precedes its message. */
-const LOGGER = /([\w.-]+)(?::| -)\s*$/;
+const LOGGER = /(?<![\w.-])([\w.-]+)(?::| -)\s*$/;
 
 /**
  * Matches at its `lastIndex` if a name with a dot ends there. It looks backwards, so that the
@@ -39,9 +39,17 @@ const BEGINS_LIKE_OPERATION =
  */
 const OPERATION_AS_MAP = /^(?!\s)(?=.*:type :(?:invoke|ok|fail|info)\b).*?:process (\d+)/;
 
-/** A message of jepsen.log. */
-export const MESSAGE =
-  /^[^{["]*(?:\{GMT\})?\s*\b(?:INFO|WARN)\b.*\b(?:jepsen|maelstrom)\.[\w.-]+(?::| -) /;
+/** Whether a line is a message of jepsen.log: a level before any data, and later a logger of Jepsen. */
+export function isLogMessage(line: string): boolean {
+  const level = /\b(?:INFO|WARN)\b/.exec(line);
+  if (level === null || /[{["]/.test(line.slice(0, level.index).replace("{GMT}", ""))) return false;
+
+  const loggers = line.slice(level.index).match(/(?<![\w.-])[\w.-]+(?=(?::| -) )/g) ?? [];
+  return loggers.some((logger) => /\b(?:jepsen|maelstrom)\../.test(logger));
+}
+
+/** The message of the logger jepsen.core in a line, or "" if the line is from another. */
+const findCoreMessage = (line: string): string => /\bjepsen\.core\b(.*)/.exec(line)?.[1] ?? "";
 
 /** What a log says about an operation. */
 const LOGGED_FIELDS = ["process", "type", "f", "value", "error", "final"] as const;
@@ -135,11 +143,11 @@ export class LogFormat implements FormatReader {
     }
 
     // Each test begins with an empty database, so two of them together would look like a loss.
-    if (hasBegun && /\bjepsen\.core\b.* Running test\b/.test(text)) {
+    if (hasBegun && / Running test\b/.test(findCoreMessage(text))) {
       this.#input.operations.lose(line, "a second test begins here (expected one test in a file)");
     }
 
-    this.#hasEnded ||= /\bjepsen\.core\b.* (?:Run complete|Analyzing)\b/.test(text);
+    this.#hasEnded ||= / (?:Run complete|Analyzing)\b/.test(findCoreMessage(text));
 
     // In history.txt, every line is an operation, unless it continues the error message of the line
     // before.
@@ -231,7 +239,9 @@ export class LogFormat implements FormatReader {
  */
 function isWithinSentence(text: string, at: number): boolean {
   AFTER_LOGGER.lastIndex = at;
-  return !AFTER_LOGGER.test(text) && /[a-z](?::| -|\.[a-z]+)\s.*[a-z]/i.test(text.slice(0, at));
+  if (AFTER_LOGGER.test(text)) return false;
+  const sentence = /[a-z](?::| -|\.[a-z]+)\s(.*)/i.exec(text.slice(0, at))?.[1] ?? "";
+  return /[a-z]/i.test(sentence);
 }
 
 const cut = (text: string): string => (text.length <= 80 ? text : `${text.slice(0, 77)}...`);

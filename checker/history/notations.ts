@@ -122,7 +122,7 @@ const describeConfusion = (both: string): string =>
 function spell(value: Json, notation: string): string {
   const json = formatValue(value);
   const bare = typeof value === "string" ? value : json;
-  return notation.replace(/\w+$/, (kind) => {
+  return notation.replace(/\b\w+$/, (kind) => {
     if (kind === "keyword") return `:${bare}`;
     if (kind === "character") return `\\${bare}`;
     if (kind === "set") return `#{${json.replaceAll(/^\[|\]$/g, "")}}`;

@@ -19,7 +19,7 @@ import { readErrorsAsAnswers } from "./error-answers.js";
 import { HistoryBuilder, type Irregularities } from "./history-builder.js";
 import { eachLine, type FormatReader, type Input } from "./input.js";
 import { type JepsenTest, unwrapEchoes } from "./jepsen.js";
-import { LOGGED, LogFormat, MESSAGE } from "./log-format.js";
+import { isLogMessage, LOGGED, LogFormat } from "./log-format.js";
 import { MicroOperations } from "./micro-operations.js";
 import { countClients, type History } from "./operation.js";
 import { columnsOf, historyOf } from "./operation-columns.js";
@@ -466,7 +466,7 @@ function recognise(head: string): Format {
   const text = head.replaceAll(/;.*/g, "").trim();
   if (/^\[?\s*(?:\{\s*["}]|[\]{]?$)/.test(text)) return /^\s*;/.test(head) ? "edn" : "json";
   if (/^[[(]?\s*(?:\{\s*:|#[A-Za-z_][\w./-]*\s*\{|\)$)/.test(text)) return "edn";
-  return head.split(/[\r\n]/).some((line) => LOGGED.test(line) || MESSAGE.test(line)) ? "log" : "text";
+  return head.split(/[\r\n]/).some((line) => LOGGED.test(line) || isLogMessage(line)) ? "log" : "text";
 }
 
 const listFirst = (names: readonly string[]): string =>

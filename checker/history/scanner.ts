@@ -709,7 +709,7 @@ function unifyTagged(tag: string, text: string): string {
     /^(\d{4}-\d\d-\d\d)(T[\d:]+)?(\.\d+)?(Z|[+-][\d:]+)?$/.exec(text) ?? [];
   const date = new Date(`${day}${time}${zone}`);
   if (day === undefined || Number.isNaN(date.getTime())) return text;
-  return date.toISOString().replace(".000", fraction.replace(/\.?0*$/, ""));
+  return date.toISOString().replace(".000", /^\.\d*[1-9]/.exec(fraction)?.[0] ?? "");
 }
 
 /** A number, as `high * 10^9 + low`. */

@@ -109,7 +109,7 @@ export function parseLinks(
   options: StatementOptions,
 ): { readonly links: readonly LinkName[] } {
   const links = subject.split(/\sand\s/).flatMap((part) => {
-    const arrow = /^(.*?)(<>|>)(.*)$/.exec(part);
+    const arrow = /^(.*?)(<>|>)(.*)$/s.exec(part);
     if (arrow === null) {
       const names = parseNames(part, options);
       return part.trim() === "all"

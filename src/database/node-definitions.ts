@@ -275,7 +275,7 @@ function listFields(
 }
 
 /** Matches "name": "value" in JSON, or name=value in a query or a form. */
-const FIELD = /"([^"]+)"\s*:\s*"?((?<=")(?:[^"\\]|\\.)*|\d+)|([\w.-]+)=([^&\s"]+)/g;
+const FIELD = /"([^"]+)"\s*:\s*"?((?<=")(?:[^"\\]|\\.)*|\d+)|(?<![\w.-])([\w.-]+)=([^&\s"]+)/g;
 
 /** Makes the paths of a node's container absolute. */
 function locateFiles(node: NodeDefinition, cwd: string): NodeDefinition {

@@ -9,5 +9,5 @@ import { escapeInvisible } from "./format.js";
  */
 export const makeInert = (text: string): string =>
   escapeInvisible(text)
-    .replaceAll(/^([^\S\n]*):(?=:(?!\d))/gm, String.raw`$1\u003a`)
+    .replaceAll(/^([^\S\n\r\u2028\u2029]*):(?=:(?!\d))/gm, String.raw`$1\u003a`)
     .replaceAll(/##(?=\w*\[)/g, String.raw`#\u0023`);

@@ -76,8 +76,11 @@ function matchPaths(folder: string, pattern: string): readonly string[] {
     if (!/[*?[]/.test(part)) return paths.map((path) => join(path, part));
     const source = part
       .replace(/[.+^$(){}|]/g, "\\$&")
-      .replaceAll("*", ".*")
-      .replaceAll("?", ".");
+      .replaceAll("?", ".")
+      // Only the last star backtracks. The others end at the first place that fits.
+      .replaceAll(/\*+([^*]+)(?=\*)|\*+/g, (_, next?: string) =>
+        next === undefined ? ".*" : `(?:(?!${next}).)*${next}`,
+      );
     const name = new RegExp(`^${source}$`);
     const list = (path: string) => fs.readdirSync(path).filter((entry) => name.test(entry));
     return paths.filter(isFolder).flatMap((path) => list(path).map((entry) => join(path, entry)));
