@@ -27,7 +27,7 @@ const SANITIZER = /\b(?:ERROR|WARNING): \w+Sanitizer: |:\d+: runtime error: |^WA
 
 /** No option or request should cause these, whereas many programs panic at a wrong option. */
 const DEFECTS = [
-  /\bassert(?:ion)?\b.*\bfail(?:ed|ure)\b|\bfailed ?assert|\bAssertionError\b/i,
+  /\bassert(?:ion)?\b(?:(?!\bassert(?:ion)?\b).)*?\bfail(?:ed|ure)\b|\bfailed ?assert|\bAssertionError\b/i,
   /segmentation fault|crashed by signal|panic: runtime error/i,
   SANITIZER,
 ];
@@ -63,7 +63,7 @@ const FATAL = new RegExp(
     /^FATAL ERROR: /, // Node.js
     /^thread 'main'.* panicked at |^thread .* has overflowed its stack/, // Rust
     /^terminate called |^libc\+\+abi: terminating/, // C++
-    /: Assertion .* failed\.$|^Assertion failed: /, // C
+    /^(?=.*: Assertion ).* failed\.$|^Assertion failed: /, // C
     /^(?:free|malloc|realloc|munmap_chunk)\(\): |^double free or |^\*\*\* .* \*\*\*: terminated/, // glibc
     /==ERROR: \w+Sanitizer: /,
     /crashed by signal|=== ASSERTION FAILED ===|Guru Meditation: | PANIC: /, // Redis and PostgreSQL
@@ -192,7 +192,7 @@ const readUncaughtInNode: Reader = (lines, from) => {
   return { ...(thrown ?? plain), severity: "fatal", from };
 };
 
-const AT_FRAME = /^\s*at \S.*(?:\)|:\d+)(?: \{| ~?\[.*\])?$/;
+const AT_FRAME = /^\s*at \S.*(?:\)|:\d+)(?: \{| ~?\[[^[]*\])?$/;
 const EXCEPTION = /(?:Error|Exception)\b/;
 const CAUSE = /^\s*(?:Caused by|\[cause\]): /;
 
@@ -269,7 +269,7 @@ const FRAMES = [
   AT_FRAME,
   /^\s*#\d+ /, // sanitizers and gdb
   /^\s+\d+: +\S/, // Rust, and the native stack of Node.js
-  /\(\S*\+0x[\da-f]+\) ?\[0x[\da-f]+\]$/, // glibc
+  /\([^\s(]*\+0x[\da-f]+\) ?\[0x[\da-f]+\]$/, // glibc
   /^\s*File ".*", line \d+ in /, // Python, after a signal
 ];
 /** Go and Rust print the place of a frame below its function. */

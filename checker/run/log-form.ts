@@ -6,7 +6,7 @@ const BEFORE_CODE =
 /** What a quotation follows if it is data, even though it has several words. */
 const BEFORE_DATA = /(?:key|value|thread|KeyError:|got|expected|for) ?=?b?$/i;
 
-const QUOTATION = /(?<![\p{L}\d]{2})(?:"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*')/gu;
+const QUOTATION = /(?<![\p{L}\d]{2}|\\)(?:"(?:[^"\\]|\\.)*"|'(?:[^'\\]|\\.)*')/gu;
 
 /** These parts of a line differ between nodes, runs and builds. */
 const VARYING = [

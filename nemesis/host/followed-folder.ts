@@ -73,7 +73,7 @@ export function listProgramFiles(folder: string, processes: readonly ProcessId[]
 }
 
 /** Matches a line of /proc/PID/maps, such as `7f00-7f80 rw-s 00000000 fe:00 12   /data/index`. */
-const SHARED_MAPPING = /^\S+ .(.).s [^/\n]*(\/.*)$/gm;
+const SHARED_MAPPING = /^\S+ .(.).s [^/\n\r\u2028\u2029]*(\/.*)$/gm;
 
 /** What a power failure has found. The paths are relative to the folder. */
 export interface DroppedWrites {

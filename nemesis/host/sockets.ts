@@ -168,7 +168,7 @@ export async function listSocketsWithLsof(
   // Each line is a field: p process, P protocol, n addresses.
   const processes = stdout.split(/^p/m).map((text) => ({
     pid: Number.parseInt(text, 10),
-    sockets: [...text.matchAll(/^P(TCP|UDP)\nn(\S+?):(\d+)(?:->(\S+):(\d+))?$/gm)].map(
+    sockets: [...text.matchAll(/^P(TCP|UDP)\nn([^\s>]+):(\d+)(?:->(\S+):(\d+))?$/gm)].map(
       ([, protocol, host = "", port, remoteHost, remotePort]): SocketInfo => ({
         protocol: protocol === "TCP" ? "TCP" : "UDP",
         local: { host, port: Number(port) },

@@ -233,7 +233,7 @@ export class AddressTranslation {
     chains: Record<"prerouting" | "input" | "output", readonly string[]>,
   ): string {
     const postrouting = [
-      `ip saddr ${LOOPBACK} ip daddr ${host.replace(/\d+$/, "0/24")} ip daddr != ${host} snat to ${host}`,
+      `ip saddr ${LOOPBACK} ip daddr ${host.replace(/\.\d+$/, ".0/24")} ip daddr != ${host} snat to ${host}`,
     ];
     // Destinations are translated before the filters see a packet, and sources afterwards.
     const priorityOf = (hook: string) => (hook === "input" || hook === "postrouting" ? 100 : -100);

@@ -417,7 +417,7 @@ export interface ClusterDefinition extends Parsed<typeof clusterFields> {
 }
 
 const DAEMON_CLIENT =
-  /(?:^|[\s/;&|(])((?:docker(?:-compose)?|nerdctl|kubectl|systemctl|service)\s(?:[^;&|]*\s)?(?:run|start|restart|up|exec|apply))\b/;
+  /(?:^|[\s/;&|(])((?:docker(?:-compose)?|nerdctl|kubectl|systemctl|service)\s(?:[^;&|]{0,1000}\s)?(?:run|start|restart|up|exec|apply))\b/;
 
 /**
  * Explains why a launch command cannot be used because it only asks a daemon to start the database;

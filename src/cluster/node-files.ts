@@ -265,7 +265,7 @@ export class NodeFiles {
     }
 
     // Otherwise the output may name a socket or a temporary file of this machine.
-    const named = complaints.flatMap((line) => line.match(/\/[\w./-]*\w/g) ?? []);
+    const named = complaints.flatMap((line) => line.match(/\/[\w./-]{0,4096}\w/g) ?? []);
     const socket = named.find((path) => attempt(() => statSync(path).isSocket(), false));
     if (socket !== undefined) {
       return `nodes cannot reach ${socket} or any other socket of this machine; start that server as a node with \`role: helper\`, and ${share(socket)}`;

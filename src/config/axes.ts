@@ -129,7 +129,7 @@ export function parseValues(
   const parts = text.split(",").map((part) => part.trim());
 
   // "eu=3,us=3" is a single value, and so is "read=90,write=10".
-  const isListOfPairs = parts.length > 1 && parts.every((part) => /^[^+]+=[^+]+$/.test(part));
+  const isListOfPairs = parts.length > 1 && parts.every((part) => /^[^+][^+=]*=[^+]+$/.test(part));
   const values = isListOfPairs ? [parts.join("+")] : parts;
   if (values.some((value) => value === "")) return { problem: `empty value in "${text}"` };
 

@@ -195,8 +195,8 @@ export function chooseFaultsOfPlan(target: FaultTarget): FaultChoice {
   const wanted = [...PLANNED_KINDS, ...hazardous, ...(database.support.offered ?? [])];
 
   // With upgrades, clusters begin with the previous version, which other trials are not about.
-  const trials = formatValue(loaded.options["trials"]).split(/\s*,\s*/);
-  if (trials.some((name) => name.startsWith(ROLLING_UPGRADE))) wanted.push("upgrade");
+  const trials = formatValue(loaded.options["trials"]).split(",");
+  if (trials.some((name) => name.trim().startsWith(ROLLING_UPGRADE))) wanted.push("upgrade");
 
   const usable = possible.filter(({ kind }) => wanted.includes(kind));
   // A database that promises nothing under faults still gets the faults, so that it does not pass

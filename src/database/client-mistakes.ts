@@ -27,7 +27,7 @@ export function findMistake(f: string, thrown: unknown): ClientMistake | null {
   for (const error of thrown instanceof Error ? [thrown, thrown.cause] : []) {
     if (!(error instanceof Error)) continue;
 
-    const place = /^\s+(at .*:\d+:\d+\)?)$/m.exec(error.stack ?? "")?.[1];
+    const place = /^[ \t]+(at .*:\d+:\d+\)?)$/m.exec(error.stack ?? "")?.[1];
     const isOwnLine = place !== undefined && !/node_modules|\bnode:/.test(place);
     const isSlip =
       error.name === "ReferenceError" ||

@@ -17,7 +17,7 @@ export interface Quorum {
 
 /** The names for how many nodes must answer a request. */
 const ANSWERS =
-  /^(?:x-)?(?:[pd]?[rw]|[rw]q|.*quorum.*|.*(?<![a-z])acks?|.*consistency.*|cl|(?:read|write)[-_]?(?:concern|replicas|nodes|count)|min[-_]?(?:acks|replicas))$/i;
+  /^(?:x-)?(?:[pd]?[rw]|[rw]q|(?=.*quorum).*|.*(?<![a-z])acks?|(?=.*consistency).*|cl|(?:read|write)[-_]?(?:concern|replicas|nodes|count)|min[-_]?(?:acks|replicas))$/i;
 /** The names for how many nodes hold a key. */
 const COPIES = /^(?:x-)?(?:n|n[-_]?val|rf|replicas|replication[-_]?factor)$/i;
 
@@ -31,7 +31,7 @@ export const isQuorum = (name: string, value: string): boolean =>
 export const countsCopies = ({ name }: Quorum): boolean => COPIES.test(name);
 
 /** A name, and then a number: in JSON, a query, a path, a header or a command line. */
-const NAMED_NUMBER = /(?<![\w{])([a-z][\w-]*)(\\?"?\s*[:=]\s*\\?"?|[ /])(\d{1,2})(?![\w.:-])/gi;
+const NAMED_NUMBER = /(?<![\w{])([a-z][\w-]{0,100})(\\?"?\s{0,100}[:=]\s{0,100}\\?"?|[ /])(\d{1,2})(?![\w.:-])/gi;
 
 /** Gives the new value of a quorum, or undefined to keep it. */
 type Change = (quorum: Quorum) => string | undefined;

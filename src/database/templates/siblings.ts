@@ -199,7 +199,7 @@ export const readContext = (reply: ParsedReply, place: string, key: string): Jso
     : reply.headers?.[place.toLowerCase()]) ?? null;
 
 const MEMBER = String.raw`"[^"]*"\s*:\s*"?\{context\}"?`;
-const PARAMETER = String.raw`[\w.-]+=\{context\}`;
+const PARAMETER = String.raw`(?<![\w.-])[\w.-]+=\{context\}`;
 const CARRIER = new RegExp(
   String.raw`,\s*${MEMBER}|${MEMBER}\s*,?|${PARAMETER}&|[?&]?${PARAMETER}(?!&)|\{context\}`,
   "g",

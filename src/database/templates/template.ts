@@ -356,7 +356,7 @@ export function fillJson(body: string, operands: { readonly [name: string]: Json
   const bare = encodeAll((value) =>
     isUnusualInteger(value) ? toText(value) : JSON.stringify(value),
   );
-  return body.replace(/"(?:[^"\\]|\\.)*"|\{\w+\}/g, (part) =>
+  return body.replace(/"(?:[^"\\]|\\.)*"?|\{\w+\}/g, (part) =>
     fillTemplate(part, part[0] === '"' ? inString : bare),
   );
 }

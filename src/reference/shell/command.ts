@@ -143,7 +143,7 @@ function dump(rest: string, nodes: readonly string[]): ParsedCommand {
 }
 
 function put(rest: string): ParsedCommand {
-  const match = /^(\S+)\s+(.+)$/.exec(rest);
+  const match = /^(\S+)\s+(\S.*)$/.exec(rest);
   if (match === null) return usage("put");
   const [, key = "", value = ""] = match;
   return parsed({ kind: "put", key, value: valueOf(value) });

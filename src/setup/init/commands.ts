@@ -183,7 +183,7 @@ function parseNetcat(f: Operation, line: string): CurlRequest {
     .replaceAll("\\n", "\n")
     .replace(/(?<!\r)\n$/, "");
 
-  const receiver = /\|\s*\S*(?:nc|ncat|netcat|telnet|openssl)\s([^|]*)/.exec(line)?.[1];
+  const receiver = /\|\s*[^\s|]*(?:nc|ncat|netcat|telnet|openssl)\s([^|]*)/.exec(line)?.[1];
   if (receiver === undefined || body === "" || /(?:^|\s)-(?!quiet)\w*[uU]/.test(receiver)) {
     throw refuse(f, line, 'expected a line over TCP, such as echo "GET foo" | nc localhost 7000');
   }
@@ -192,7 +192,7 @@ function parseNetcat(f: Operation, line: string): CurlRequest {
   const { tls, others } = takeTlsFlags(splitWords(`--${f}`, receiver));
   if (tls.ca === undefined && !others.includes("--ssl-verify")) tls.insecure = true;
 
-  const port = Number(/(?:^|[\s:])(\d{2,5})(?:\s+(?:-|2>).*)?\s*$/.exec(receiver)?.[1] ?? 0);
+  const port = Number(/(?:^|[\s:])(\d{2,5})(?:\s+(?:-|2>)|\s*$)/.exec(receiver)?.[1] ?? 0);
   const needsReturn = /(?:^|\s)-(?:C|crlf)\b/.test(receiver) && !body.endsWith("\n");
   return {
     method: "",
@@ -305,7 +305,7 @@ function markWords(lines: Pasted<string>, texts: Pasted<string>): Pasted<string>
       // A number before the word that equals its length becomes a placeholder too, unless it is a quorum.
       const length = new RegExp(String.raw`\b${chosen.word.length}(?=[\s:]+$)`);
       const upToWord = text.slice(0, chosen.index);
-      const [, flag = "", number = ""] = /(\w[\w-]*)[ =](\d+)\s+$/.exec(upToWord) ?? [];
+      const [, flag = "", number = ""] = /(?<![\w-])-*(\w[\w-]*)[ =](\d+)\s+$/.exec(upToWord) ?? [];
       const before = isQuorum(flag, number)
         ? upToWord
         : upToWord.replace(length, `{${name}Length}`);
