@@ -96,7 +96,7 @@ export const LOAD_OPTIONS = {
     default: 10,
     group: "Test:",
   }),
-  rate: option("rate of all clients, or max", orWord("max", decimal({ min: 0, max: 1e6 })), {
+  rate: option("rate of all clients, or max", orWord("max", decimal({ min: 0, max: 100_000 })), {
     placeholder: "<ops/s>",
     default: 500,
     group: "Test:",
