@@ -412,6 +412,11 @@ export class HistoryReader {
     // Text may still turn out to be a log of Jepsen.
     const format = recognise(text);
     if (format !== "text" || isLast || end >= HEAD_BYTES_MAX) this.#begin(format);
+
+    const isUnknown = this.#formatProblem !== null;
+    if (isUnknown && recognise(text.replaceAll(/^(?:#|\/\/).*/gm, "")) === "json") {
+      this.#formatProblem = "begins with a comment (expected JSON, which has none)";
+    }
   }
 
   #begin(format: Format): void {

@@ -39,7 +39,7 @@ export async function draftMap(path: string, kept: Uint8Array[]): Promise<readon
     if (typeof record === "string") countValue(survey, "record", record.replaceAll(/\d+/g, "0"));
     else if (isArray(record)) {
       for (const [column, cell] of record.entries()) countValue(survey, `record[${column}]`, cell);
-    } else if (isObject(record) && record["process"] !== "nemesis") {
+    } else if (isObject(record) && !("process" in record && record["process"] === "nemesis")) {
       countValue(survey, "record", record);
     }
     return null;

@@ -73,7 +73,7 @@ test("no line of a file becomes code of the draft", async () => {
 
 test.each([
   ['a,b\n1,"2\n', "Quote Not Closed"],
-  ["a,b\n1,2,3\n", "Invalid Record Length"],
+  ["a,b\n1,2,3\n", "line 2 has 3 cells, but line 1 has 2"],
 ])("the damaged table %j is refused", async (text, problem) => {
   expect(await checkWith(save("log.csv", text), "export default () => null")).toMatchObject({
     exitCode: 254,

@@ -18,6 +18,7 @@ const FILES = {
     process.getuid = () => 501;
     process.getgid = () => 20;`,
   "work/notes.txt": "",
+  "summary.md": "",
   "settings/store.conf": "",
   "store/compose.yaml": `services:
   n1:
@@ -43,7 +44,7 @@ async function runOnMac(...flags: readonly string[]) {
   const words = ["--require", "../mac.cjs", program, "run", "--db", "../store/db.yaml", ...flags];
   const { exitCode, stderr } = await execa(process.execPath, words, {
     cwd: join(home, "work"),
-    env: { HOME: home, PATH: join(home, "bin"), PASSWORD: "swordfish" },
+    env: { HOME: home, PATH: join(home, "bin"), PASSWORD: "swordfish", LANG: "de_DE.UTF-8", GITHUB_STEP_SUMMARY: join(home, "summary.md") },
     extendEnv: false,
     reject: false,
   });
@@ -80,9 +81,14 @@ longTest(
       "--volume=~/results:~/results:rw",
       "--volume=~/settings:~/settings:ro",
       "--volume=~/store:~/store:ro",
+      "--volume=~/summary.md:~/summary.md:rw",
       "--volume=~/work:~/work:rw",
       "--workdir=~/work",
     ]);
+
+    expect(args).toContain("--env=GITHUB_STEP_SUMMARY=~/summary.md");
+    // The image has a locale and a temporary folder of its own.
+    expect(args.filter((word) => /^--env=(?:LANG|TMPDIR)/.test(word))).toEqual([]);
 
     // Every user of the machine can read the arguments of a process.
     expect(args).toContain("--env=PASSWORD");

@@ -100,6 +100,8 @@ test.runIf(HAS_NAMESPACES).each([
   ['CMD ["no-such-server"]', "lacks the program no-such-server"],
   ["RUN echo 'syntax error' && false build", "line 5 failed with the programs of this machine"],
   ["COPY absent.py .", "line 5: absent.py does not exist"],
+  ['RUN echo "locale: $(locale charmap)" && false build', "locale: UTF-8"],
+  ["ADD --unpack=false . .", "line 5 needs Docker or podman: the flag --unpack"],
 ])("a Dockerfile that ends with %s is refused with the reason", async (line, reason) => {
   const dir = copyStore("semi-sync");
   writeFileSync(join(dir, "Dockerfile"), `${line}\n`, { flag: "a" });

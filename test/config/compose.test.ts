@@ -88,7 +88,73 @@ FROM scratch`,
   });
 });
 
+const readStage = (Dockerfile: string) => readDockerfile({ context: createFolder({ Dockerfile }) });
+
+test("a stage has the arguments and the shell of its parent, and ENTRYPOINT drops its command", () => {
+  const stage = readStage(String.raw`FROM a AS base
+ARG A=1
+SHELL ["/bin/bash", "-ec"]
+CMD old
+FROM base
+ENV B=$A C=\$A D="$A"x E='$A' F="a \"b\""
+ENV G two words
+COPY --chmod=755 "a b" /
+ENTRYPOINT serve`);
+  expect(stage).toMatchObject({
+    env: { B: "1", C: "$A", D: "1x", E: "$A", F: 'a "b"', G: "two words" },
+    steps: [{ sources: ["a b"], mode: 0o755 }],
+    entrypoint: ["/bin/bash", "-ec", "serve"],
+    cmd: [],
+  });
+});
+
+test.each([
+  ["COPY --parents a/b /", "refused", "the flag --parents"],
+  ["ENV A=${B%.*}", "refused", "unknown form of a variable"],
+  ["ONBUILD RUN make", "refused", "the instruction ONBUILD"],
+  ["RUN --mount=type=secret,id=a make", "skipped", "--mount=type=secret,id=a"],
+  ["ADD https://example.com/a /", "skipped", "copies from elsewhere"],
+])("without an engine, %s is %s by name", (line, kind, why) => {
+  expect(readStage(`FROM a\n${line}`).steps[0]).toEqual({
+    kind,
+    line: 2,
+    why: expect.stringContaining(why),
+  });
+});
+
 describe("a service", () => {
+  test.each([
+    ["a byte order mark", "\uFEFFQ=3\n"],
+    ["an indented comment", "A=1\n  # how many\nQ=3\n"],
+    ["carriage returns", "A=1\r  \rQ=3\r"],
+  ])("gets the variable of a .env with %s", (_, text) => {
+    const { nodes } = translate("  a: { build: ., environment: [Q] }", { ".env": text });
+    expect(nodes["a"]?.start).toEqual({ env: { Q: "3" } });
+  });
+
+  test("is found under the name that a link gives it", () => {
+    const { nodes } = translate('  a: { build: ., links: ["b:primary"] }\n  b: { build: . }');
+    expect([nodes["a"]?.soonAfter, nodes["b"]?.hostNames]).toEqual([["b"], ["b", "primary"]]);
+  });
+
+  test("with a dollar sign in a password gets a note that shows no part of it", () => {
+    const files = { "a.env": "PASSWORD=sword$fish" };
+    const { notes, variables } = translate("  a: { build: ., env_file: a.env }", files);
+    expect(notes.join()).toContain("PASSWORD in a.env has a $");
+    expect(JSON.stringify([notes, variables])).not.toContain("fish");
+  });
+
+  test.each([
+    ["build: { dockerfile_inline: FROM a }", {}, "does not support build.dockerfile_inline"],
+    ["build: 'https://example.com/a.git'", {}, "does not support a URL as build.context"],
+    ["image: '${A%b}'", {}, "services.a.image: unknown form of a variable"],
+    ["image: a", { ".env": "A=1\nB C=2" }, ".env: line 2: expected NAME=VALUE"],
+    ["image: a", { ".env": `A=12345678\n${"A=$A$A\n".repeat(40)}` }, "longer than 128 KiB"],
+    [`x-a: ${"[".repeat(1000)}`, {}, "at most 100 levels"],
+  ])("with something that kvtest cannot follow is refused by name: %#", (keys, files, why) => {
+    expect(() => translate(`  a: { ${keys} }`, files)).toThrow(why);
+  });
+
   test("gets its variables from anchors, .env, env_file, extends and the override file", () => {
     const { nodes, variables } = translate(
       `  a: &a { build: ., env_file: more.env, environment: { Q: "\${Q:-1}", RATIO: 1.0, BOTH: own } }

@@ -301,6 +301,7 @@ const SUBJECTS: readonly ClientCase[] = [
     operation: append,
     rows: [
       ["a negative acknowledgement", "marker", fake.amqpNack, "unknown"],
+      ["a message that no queue took", "marker", fake.amqpReturn('"marker"'), "unreachable"],
       ["a reset while it declares the queue", "x-queue-type", RESET, "unreachable"],
     ],
   },
@@ -340,6 +341,19 @@ describe.each(SUBJECTS)("$name", (subject) => {
       if (text === decisive && decisive !== "commitTransaction") expect(reactions).toBe(1);
     });
   }
+});
+
+test.each([
+  [10_037, "ok"],
+  [10_059, "unknown"],
+])("a read of NATS that gets a 404 with the code %i is %s", async (err_code, outcome) => {
+  const notFound = fake.natsReply({ error: { code: 404, err_code, description: "not found" } });
+  const port = await listen((_, request) =>
+    (request.includes("MSG.GET") ? notFound : fake.nats)(request),
+  );
+  const operation: Operation = (client, options) => client.read!("k", options);
+  const subject = { ...NATS, name: "a read", operation };
+  expect(await findOutcome(subject, port, new AbortController())).toBe(outcome);
 });
 
 const CLOSED_PORT = 1;

@@ -6,7 +6,7 @@
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
-import { beforeAll, describe, expect, test } from "vitest";
+import { beforeAll, describe, expect, onTestFinished, test, vi } from "vitest";
 import { freshDir, kvtest, repoRoot } from "../cli/kvtest.js";
 
 const { peerDependencies } = JSON.parse(readFileSync(join(repoRoot, "package.json"), "utf8"));
@@ -66,6 +66,10 @@ describe.each([
     ["@grpc/grpc-js and protobufjs", "grpc.yaml"],
   ])("of %s logs in, writes and reads", async (_, db) => {
     const flags = `--db ${db} --nodes 1 --nemesis none --operations 30`;
+    // SSH passes on the locale of another machine, with which initdb would not start.
+    vi.stubEnv("LANG", "xx_XX.UTF-8");
+    onTestFinished(() => void vi.unstubAllEnvs());
+
     const { exitCode, stdout, stderr } = await kvtest(["run", ...flags.split(" ")], cwd);
     expect(exitCode, stdout + stderr).toBe(0);
   });

@@ -96,6 +96,12 @@ const amqpFrame = (type: number, method: number, fields = ""): string =>
   `\x01\0${type === 10 ? "\0" : "\x01"}${int32BE(4 + fields.length)}${amqpMethod(type, method)}${fields}\xce`;
 const FIRST_MESSAGE = `${zeros(7)}\x01\0`;
 export const amqpNack = amqpFrame(60, 120, FIRST_MESSAGE);
+/** Returns a message with NO_ROUTE, as a method, a header and a body, and then confirms it. */
+export const amqpReturn = (body: string): string =>
+  amqpFrame(60, 50, `\x01\x38${zeros(3)}`) +
+  `\x02\0\x01${int32BE(14)}${amqpMethod(60, 0)}${zeros(4)}${int32BE(body.length)}${zeros(2)}\xce` +
+  `\x03\0\x01${int32BE(body.length)}${body}\xce` +
+  amqpFrame(60, 80, FIRST_MESSAGE);
 const AMQP_REPLIES = [
   ["AMQP\0", amqpFrame(10, 10, `\0\x09${zeros(4)}${int32BE(5)}PLAIN${int32BE(5)}en_US`)],
   [amqpMethod(10, 11), amqpFrame(10, 30, zeros(8))],

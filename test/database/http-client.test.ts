@@ -120,6 +120,13 @@ test("a redirect repeats the request on the leader, and both requests are report
   ]);
 });
 
+test("a redirect to another node keeps its path and its query", async () => {
+  const leader = await serve(({ path }) => (path === "/v2/k7?term=3" ? [200, "5"] : [404]), "main");
+  const follower = await serve(() => [307, "", { location: "http://main/v2/k7?term=3" }]);
+  const client = createHttpClient({ read: PLAIN, write: PLAIN }, follower, () => leader);
+  expect(await client.read("k7", options)).toBe(5);
+});
+
 test.each([
   ["/", "fail"],
   ["/status", "fail"],
