@@ -5,7 +5,7 @@
  */
 
 /** A line that sets a variable. */
-export interface Assignment {
+interface Assignment {
   readonly line: number;
   readonly name: string;
   /**
