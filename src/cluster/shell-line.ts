@@ -57,7 +57,8 @@ function findQuoting(before: string): Quoting {
     } else if (character === "<" && before[at - 1] !== "<") {
       heading.lastIndex = at;
       const [whole = "<", quote, end] = heading.exec(before) ?? [];
-      if (end !== undefined) documents.push({ end, quoting: quote ? "literal document" : "document" });
+      const quoting = quote ? "literal document" : "document";
+      if (end !== undefined) documents.push({ end, quoting });
       at += whole.length - 1;
     } else if (character === "\n") {
       for (const { end, quoting } of documents.splice(0)) {

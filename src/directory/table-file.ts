@@ -169,7 +169,7 @@ class Table {
         return;
       }
       const fitting = this.#held.filter((held) => held.cells.length === cells.length);
-      const [first = { cells, line }, ...rest] = [...fitting, { cells, line }];
+      const [first, ...rest] = [...fitting, { cells, line }];
       this.#begin(first.cells, first.line);
       for (const next of rest) this.add(next.cells, next.line);
     } else if (cells.length === this.#first.cells.length) {

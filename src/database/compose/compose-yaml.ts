@@ -62,7 +62,7 @@ export function parseComposeYaml(text: string): ComposeYaml {
     if (!isObject(value)) return value;
     if (OVERRIDE in value) {
       const { length } = replaced;
-      const inner = removeTags(value[OVERRIDE]!, path);
+      const inner = removeTags(value[OVERRIDE], path);
       // Compose would take such a value for a text.
       if (replaced.length > length) throw new Error(`${path.join(".")}: a tag within ${OVERRIDE}`);
       return inner;
@@ -115,7 +115,7 @@ function formatTime(text: string): string {
   const found = TIME.exec(text);
   if (found === null) return text;
 
-  const [year, month, day, ...clock] = found.slice(1, 7).map((part = "") => part.padStart(2, "0"));
+  const [year, month, day, ...clock] = found.slice(1, 7).map((part) => (part ?? "").padStart(2, "0"));
   const [fraction = "", zone] = found.slice(7);
   const hasWrongZone = /t/i.test(text) !== (zone !== undefined);
   if (hasWrongZone || Number.isNaN(Date.parse(`${year}-${month}-${day}`))) return text;
