@@ -3,9 +3,11 @@
  * which keeps them out of its file.
  */
 
+import { quoteInLine } from "../cluster/shell-line.js";
 import { addSecrets, isSecretName, replaceTexts } from "../core/secrets.js";
 import type { ParseResult } from "../core/test-spec.js";
 import { listActionSteps } from "./actions.js";
+import { mapTexts } from "./definition-texts.js";
 import type { DatabaseDefinition } from "./definition.js";
 import type { HttpRequest } from "./templates/http.js";
 
@@ -104,13 +106,18 @@ export function fillVariables(
   variables: { readonly [name: string]: string | undefined },
 ): ParseResult<DatabaseDefinition> {
   const missing = new Set<string>();
-  const value = replaceTexts(definition, (text) =>
-    text.replaceAll(VARIABLE, (whole, name: string) => {
+  const value = mapTexts(definition, (text, isShellLine) =>
+    text.replaceAll(VARIABLE, (whole, name: string, at: number) => {
       // GitHub gives a secret that nobody has stored as an empty text.
       const found = variables[name] || undefined;
       if (found === undefined) missing.add(name);
       addSecrets({ token: found }, "named");
-      return found ?? whole;
+      if (found === undefined || !isShellLine) return found ?? whole;
+
+      // With an escape inside, the secret would no longer be recognised in a log.
+      const quoted = quoteInLine(found, text, at);
+      if (!quoted.includes(found)) addSecrets({ token: quoted }, "named");
+      return quoted;
     }),
   );
   const problems = [...missing].map(

@@ -22,7 +22,7 @@ import {
   mergeNodes,
   resolveNode,
 } from "../cluster/node-definition.js";
-import { isShellScript, quoteInLine } from "../cluster/shell-line.js";
+import { quoteInLine } from "../cluster/shell-line.js";
 import { readInput } from "../core/inputs.js";
 import { addSecrets, declareSecrets, isSecretName, showValues } from "../core/secrets.js";
 import type { ParseResult } from "../core/test-spec.js";
@@ -33,6 +33,7 @@ import { translateCompose } from "./compose/compose.js";
 import { listPlainValues } from "./compose/env-file.js";
 import type { DatabaseDefinition } from "./definition.js";
 import { fillVariables, listNamedSecrets, listOtherRequests } from "./definition-secrets.js";
+import { mapTexts } from "./definition-texts.js";
 import { listQuorums, reviewQuorumSettings, setQuorums } from "./quorums.js";
 import type { HttpRequest } from "./templates/http.js";
 import { findTemplates } from "./templates/protocols.js";
@@ -291,33 +292,6 @@ function locateFiles(node: NodeDefinition, cwd: string): NodeDefinition {
     ...(fallback && { fallback: { ...fallback, context: resolve(cwd, fallback.context) } }),
   };
   return { ...node, container: { ...node.container, ...paths } };
-}
-
-/** The fields of a definition whose text is a line of shell. */
-const SHELL_FIELD =
-  /^(?:actions\/[^/]+(?:\/(?:do|undo))?|repair\/until|shell\/\w+\/run|attach\/commands\/\w+)$/;
-
-/** Copies a definition, and applies `change` to every string in it. */
-function mapTexts<T>(data: T, change: (text: string, isShellLine: boolean) => string): T {
-  const map = (value: unknown, path: readonly string[], command?: unknown): unknown => {
-    if (typeof value === "string") return change(value, SHELL_FIELD.test(path.join("/")));
-    if (Array.isArray(value)) {
-      return value.map((item: unknown, index) =>
-        typeof item === "string"
-          ? change(item, isShellScript([command, ...value], index + 1))
-          : map(item, [...path, String(index)]),
-      );
-    }
-    if (typeof value !== "object" || value === null) return value;
-    return Object.fromEntries(
-      Object.entries(value).map(([name, inner]) => [
-        name,
-        map(inner, [...path, name], Reflect.get(value, "command")),
-      ]),
-    );
-  };
-  // The cast is safe, because only texts have changed.
-  return map(data, []) as T;
 }
 
 /** Compose services get more time to become ready, because many interpreters start at once. */

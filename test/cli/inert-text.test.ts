@@ -51,6 +51,15 @@ test("a setting is one word in a line of shell, and plain text elsewhere", () =>
   });
 });
 
+test("a variable of .env keeps its dollar signs, and is quoted in a line of shell", () => {
+  const dir = freshDir();
+  writeFileSync(join(dir, ".env"), "\uFEFF  # the login\nLOGIN_OF_STORE=pa$$w;rd$1\n");
+  const written = { name: "db", actions: { show: "echo {env.LOGIN_OF_STORE}" } };
+  expect(expandDefinition(written, {}, dir)).toMatchObject({
+    value: { definition: { actions: { show: "echo 'pa$$w;rd$1'" } } },
+  });
+});
+
 test.each([
   ["a\n  ::error::b", "a\n  \\u003a:error::b"],
   ["a ##[error]b ##vso[c]", "a #\\u0023[error]b #\\u0023vso[c]"],
