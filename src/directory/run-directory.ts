@@ -8,6 +8,7 @@ import { closeSync, constants, fstatSync, openSync, readFileSync } from "node:fs
 import { join } from "node:path";
 import * as z from "zod";
 import { parseJson } from "../../checker/base/json.js";
+import { isTooDeep, TOO_DEEP } from "../../checker/base/nesting.js";
 import { errorMessage } from "../../checker/base/text.js";
 import type { RunVerdict } from "../../checker/judge.js";
 import { messageSchema, type RecordedMessage } from "../core/message.js";
@@ -64,7 +65,10 @@ export function readTrials(
   dir: string,
   { nodes }: Pick<RunConfig, "nodes">,
 ): ParseResult<readonly Trial[]> {
-  return parseRunFile(dir, "faults", (text) => parseTrials(JSON.parse(text), nodes));
+  return parseRunFile(dir, "faults", (text) => {
+    const json: unknown = JSON.parse(text);
+    return isTooDeep(json) ? { ok: false, problems: [TOO_DEEP] } : parseTrials(json, nodes);
+  });
 }
 
 /**

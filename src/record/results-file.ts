@@ -23,7 +23,7 @@ import { attempt, pick } from "es-toolkit";
 import * as z from "zod";
 import { isObject, parseJson } from "../../checker/base/json.js";
 import { FORMAT } from "../core/format.js";
-import { readInput } from "../core/inputs.js";
+import { readInput, recordInput } from "../core/inputs.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import { hideInOptions } from "../core/secrets.js";
 import { UsageError } from "../core/usage-error.js";
@@ -283,7 +283,9 @@ function openResults(file: string): (line: object) => void {
  * a lost one. `isTorn` says whether half a line follows the last one.
  */
 function readResults(file: string) {
-  const texts = readInput(file).split("\n");
+  // A killed process may have left half a character, and the checksums notice any other damage.
+  recordInput(file);
+  const texts = readFileSync(file, "utf8").split("\n");
   const isTorn = texts.pop() !== "";
   const split = texts.map(splitLine);
   const lines = split.map(({ json, sum }, i) =>
