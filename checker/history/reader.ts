@@ -471,7 +471,9 @@ function recognise(head: string): Format {
   const text = head.replaceAll(/;.*/g, "").trim();
   if (/^\[?\s*(?:\{\s*["}]|[\]{]?$)/.test(text)) return /^\s*;/.test(head) ? "edn" : "json";
   if (/^[[(]?\s*(?:\{\s*:|#[A-Za-z_][\w./-]*\s*\{|\)$)/.test(text)) return "edn";
-  return head.split(/[\r\n]/).some((line) => LOGGED.test(line) || isLogMessage(line)) ? "log" : "text";
+  return head.split(/[\r\n]/).some((line) => LOGGED.test(line) || isLogMessage(line))
+    ? "log"
+    : "text";
 }
 
 const listFirst = (names: readonly string[]): string =>

@@ -10,7 +10,9 @@ export const PLAIN_LOCALE = "C.UTF-8";
 
 export const isLocaleVariable = (name: string): boolean => /^(?:LANG|LC_[A-Z]+)$/.test(name);
 
-const known = new Map<string, boolean>(["", "C", "POSIX", PLAIN_LOCALE].map((name) => [name, true]));
+const known = new Map<string, boolean>(
+  ["", "C", "POSIX", PLAIN_LOCALE].map((name) => [name, true]),
+);
 
 function exists(locale: string): boolean {
   if (!known.has(locale)) {

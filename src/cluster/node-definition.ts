@@ -175,7 +175,9 @@ export function fillLaunchTemplate(
     command: fill(command, values),
     args: [...args, ...firstArgs].flatMap((arg, index, all) => {
       if (arg === "{peers...}") return peers;
-      return arg === "{nodes...}" ? nodes : fill(arg, values, isShellScript([command, ...all], index + 1));
+      return arg === "{nodes...}"
+        ? nodes
+        : fill(arg, values, isShellScript([command, ...all], index + 1));
     }),
     env: fillAll({ ...env, ...firstEnv }),
     files: fillAll(files),

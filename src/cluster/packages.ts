@@ -128,7 +128,8 @@ export const listMissing = ({
     ({ command, package: name }) => `${command} not found: ${installHere(name)}, or use --db-image`,
   ),
   ...findMissingPackages(packages).map(
-    (name) => `npm package ${describeMissingLibrary(name)}: ${installFromNpm(specifyLibrary(name))}`,
+    (name) =>
+      `npm package ${describeMissingLibrary(name)}: ${installFromNpm(specifyLibrary(name))}`,
   ),
 ];
 

@@ -238,7 +238,9 @@ export function hideInCommand(command: string): string {
     const isProgram = word === "kvtest" && (flag === "" || flag === "npx");
     const known = isProgram || flag === "--db" ? word : hideNamed(word);
     return hideByPattern(
-      flag === "--set" ? known.replace(/(?<![\w.-])([\w.-]+)=(?:(?!,[\w.-]+=).)*/gs, hideSetting) : known,
+      flag === "--set"
+        ? known.replace(/(?<![\w.-])([\w.-]+)=(?:(?!,[\w.-]+=).)*/gs, hideSetting)
+        : known,
     );
   };
 

@@ -7,8 +7,8 @@ import { quoteInLine } from "../cluster/shell-line.js";
 import { addSecrets, isSecretName, replaceTexts } from "../core/secrets.js";
 import type { ParseResult } from "../core/test-spec.js";
 import { listActionSteps } from "./actions.js";
-import { mapTexts } from "./definition-texts.js";
 import type { DatabaseDefinition } from "./definition.js";
+import { mapTexts } from "./definition-texts.js";
 import type { HttpRequest } from "./templates/http.js";
 
 /** Gives the text that takes the place of a secret. `name` is that of its header, field or flag. */

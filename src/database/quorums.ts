@@ -31,7 +31,8 @@ export const isQuorum = (name: string, value: string): boolean =>
 export const countsCopies = ({ name }: Quorum): boolean => COPIES.test(name);
 
 /** A name, and then a number: in JSON, a query, a path, a header or a command line. */
-const NAMED_NUMBER = /(?<![\w{])([a-z][\w-]{0,100})(\\?"?\s{0,100}[:=]\s{0,100}\\?"?|[ /])(\d{1,2})(?![\w.:-])/gi;
+const NAMED_NUMBER =
+  /(?<![\w{])([a-z][\w-]{0,100})(\\?"?\s{0,100}[:=]\s{0,100}\\?"?|[ /])(\d{1,2})(?![\w.:-])/gi;
 
 /** Gives the new value of a quorum, or undefined to keep it. */
 type Change = (quorum: Quorum) => string | undefined;

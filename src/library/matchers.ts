@@ -12,8 +12,8 @@ import type { CheckName, RunVerdict } from "../../checker/judge.js";
 import { chooseWorkload } from "../../checker/workload/detect.js";
 import { createLimitChecker } from "../check/limits.js";
 import { chooseCommand } from "../core/test-spec.js";
-import { makeInert } from "../diagnosis/inert-text.js";
 import { explainFindings, listUndecided } from "../diagnosis/diagnosis-text.js";
+import { makeInert } from "../diagnosis/inert-text.js";
 import { diagnose, type IllustratedViolation } from "../diagnosis/violations.js";
 import { listNotices } from "../gate/notices.js";
 import type { FinishedRun } from "../run/result.js";
@@ -143,7 +143,10 @@ function toResult(
   isNot: boolean,
 ): MatcherResult {
   if (status === "unknown") {
-    return { pass: isNot, message: () => makeInert(`unknown whether ${subject} ${what}: ${because}`) };
+    return {
+      pass: isNot,
+      message: () => makeInert(`unknown whether ${subject} ${what}: ${because}`),
+    };
   }
   return {
     pass: status === "valid",

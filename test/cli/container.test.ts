@@ -44,7 +44,13 @@ async function runOnMac(...flags: readonly string[]) {
   const words = ["--require", "../mac.cjs", program, "run", "--db", "../store/db.yaml", ...flags];
   const { exitCode, stderr } = await execa(process.execPath, words, {
     cwd: join(home, "work"),
-    env: { HOME: home, PATH: join(home, "bin"), PASSWORD: "swordfish", LANG: "de_DE.UTF-8", GITHUB_STEP_SUMMARY: join(home, "summary.md") },
+    env: {
+      HOME: home,
+      PATH: join(home, "bin"),
+      PASSWORD: "swordfish",
+      LANG: "de_DE.UTF-8",
+      GITHUB_STEP_SUMMARY: join(home, "summary.md"),
+    },
     extendEnv: false,
     reject: false,
   });

@@ -159,7 +159,10 @@ const READ = `{"client":0,"op":"read","key":"x","result":"Müller","start":1,"en
 {"client":0,"op":"write","key":"x","value":"Meier","start":3,"end":4}
 {"client":0,"op":"read","key":"x","result":"Meier","start":5,"end":6}`;
 const checkInitial = (content: Content) =>
-  kvtestHere(["check", "h.jsonl", "--initial", "i.json"], save({ "h.jsonl": READ, "i.json": content }));
+  kvtestHere(
+    ["check", "h.jsonl", "--initial", "i.json"],
+    save({ "h.jsonl": READ, "i.json": content }),
+  );
 
 test.each<readonly [string, Content, number, string]>([
   ["with a mark", withMark('{"x":"Müller"}'), 0, ""],

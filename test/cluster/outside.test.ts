@@ -3,7 +3,11 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { describeMissingLibrary, findLibrary, specifyLibrary } from "../../src/cluster/client-libraries.js";
+import {
+  describeMissingLibrary,
+  findLibrary,
+  specifyLibrary,
+} from "../../src/cluster/client-libraries.js";
 import { formatListeners } from "../../src/cluster/explain-not-ready.js";
 import { listWorkflowSteps } from "../../src/cluster/packages.js";
 import { freshDir } from "../cli/kvtest.js";

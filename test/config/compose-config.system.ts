@@ -32,7 +32,8 @@ interface Printed {
   readonly healthcheck?: { readonly test: readonly string[]; readonly disable?: true };
 }
 
-const omitUnset = (variables: Variables = {}): object => pickBy(variables, (value) => value !== null);
+const omitUnset = (variables: Variables = {}): object =>
+  pickBy(variables, (value) => value !== null);
 
 const describePrinted = (service: Printed): object => ({
   image: service.image,

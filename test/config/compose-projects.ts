@@ -40,7 +40,10 @@ const ENV_VALUES = [
 ];
 
 /** Values without quotes, which YAML reads by their types. */
-const TYPED = "True false yes 1.0 1.50 010 089 0x1F 1e3 1_000 1000000.0 0.00001 -7 1.2.3 2027-01-05 2027-01-05T10:00:00.50Z 1:30 null".split(" ");
+const TYPED =
+  "True false yes 1.0 1.50 010 089 0x1F 1e3 1_000 1000000.0 0.00001 -7 1.2.3 2027-01-05 2027-01-05T10:00:00.50Z 1:30 null".split(
+    " ",
+  );
 
 const COMMANDS = [
   "serve --w $A",
@@ -75,7 +78,11 @@ export function drawProject(draw: Draw): Project {
       return json(names.map((name) => pick(name, `${name}=${pick("1.0", ...WITH_VARIABLES)}`)));
     }
     const drawValue = (): string =>
-      pick(json(pick(...WITH_VARIABLES)), pick(...TYPED), mayReset ? pick("!reset null", "!override 1.0") : "x");
+      pick(
+        json(pick(...WITH_VARIABLES)),
+        pick(...TYPED),
+        mayReset ? pick("!reset null", "!override 1.0") : "x",
+      );
     return `{ ${names.map((name) => `${name}: ${drawValue()}`).join(", ")} }`;
   };
 
@@ -102,7 +109,11 @@ export function drawProject(draw: Draw): Project {
         some(["80", "8001:81", "127.0.0.1:8002:82", "53:53/udp", "8000-9000:83", { target: 84 }]),
       ),
       volumes: json(
-        some([pick("./a:/a", "../b:/a:ro"), "named:/b", pick<unknown>("/c", { type: "bind", source: "d", target: "/c" })]),
+        some([
+          pick("./a:/a", "../b:/a:ro"),
+          "named:/b",
+          pick<unknown>("/c", { type: "bind", source: "d", target: "/c" }),
+        ]),
       ),
       networks: pick("[front]", "{ front: { aliases: [first] } }", "{ back: null }"),
       hostname: json(`host${between(draw, 1, 3)}`),
@@ -110,7 +121,10 @@ export function drawProject(draw: Draw): Project {
       profiles: pick("[debug]", "[other]"),
     };
     return some(Object.entries(values)).map(([key, value]) => {
-      const tagged = isUpper && !value.includes("!") ? pick(value, value, value, `!override ${value}`, "!reset null") : value;
+      const tagged =
+        isUpper && !value.includes("!")
+          ? pick(value, value, value, `!override ${value}`, "!reset null")
+          : value;
       return `${key}: ${tagged}`;
     });
   };
@@ -130,7 +144,10 @@ export function drawProject(draw: Draw): Project {
         path.endsWith("raw.env") ? `# comment\nA="$B" # ${path}\n\nOF_SHELL\n` : drawEnvFile(),
       ]),
     ),
-    ".env": drawEnvFile(...listed, ...some(["COMPOSE_PROFILES=debug", "COMPOSE_PROJECT_NAME=named"])),
+    ".env": drawEnvFile(
+      ...listed,
+      ...some(["COMPOSE_PROFILES=debug", "COMPOSE_PROJECT_NAME=named"]),
+    ),
     [main]: [
       pick("", "name: My-Store\n"),
       "volumes: { named: null }\nnetworks: { front: null, back: null }\nservices:\n",

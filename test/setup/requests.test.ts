@@ -65,13 +65,22 @@ test.each<[string, string, object, object]>([
 });
 
 test.each<[string, object]>([
-  ["-A probe -D - --noproxy '*' --retry-delay 1 localhost/kv/foo -d bar > /dev/null", { headers: { "User-Agent": "probe" } }],
+  [
+    "-A probe -D - --noproxy '*' --retry-delay 1 localhost/kv/foo -d bar > /dev/null",
+    { headers: { "User-Agent": "probe" } },
+  ],
   ["localhost/kv/foo -d bar --url-query 'mode=a b'", { path: "/kv/{key}?mode=a+b" }],
   ["-b a=1 -b b=2 localhost/kv/foo -d bar", { headers: { Cookie: "a=1; b=2" } }],
   ["--oauth2-bearer abc localhost/kv/foo -d bar", { headers: { Authorization: "Bearer abc" } }],
   ["http://ann:x@[::1]:80/kv/foo#top -d bar", { headers: { Authorization: "Basic YW5uOng=" } }],
-  ["localhost/kv/foo --data-urlencode 'note=a&b' -d value=bar", { body: "note=a%26b&value={value}" }],
-  [`localhost/kv/foo -d '{"value":1,"at":9007199254740993}'`, { body: '{"value":{value},"at":9007199254740993}' }],
+  [
+    "localhost/kv/foo --data-urlencode 'note=a&b' -d value=bar",
+    { body: "note=a%26b&value={value}" },
+  ],
+  [
+    `localhost/kv/foo -d '{"value":1,"at":9007199254740993}'`,
+    { body: '{"value":{value},"at":9007199254740993}' },
+  ],
 ])("curl %s sends what curl would send", (words, write) => {
   expect(readCurlLines(`curl -X PUT ${words}`, "curl localhost/kv/foo").http.write).toEqual({
     ...BY_PATH,

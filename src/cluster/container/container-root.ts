@@ -96,7 +96,9 @@ export function listProgramTrees(more: readonly string[]): readonly string[] {
     "/etc/resolv.conf",
   ].filter(isOpen);
   const trees = [
-    ...new Set(existing.flatMap((path) => [path.replace(/(?<!\/)\/+$/, ""), fs.realpathSync(path)])),
+    ...new Set(
+      existing.flatMap((path) => [path.replace(/(?<!\/)\/+$/, ""), fs.realpathSync(path)]),
+    ),
   ];
   const isInsideAnother = (path: string): boolean =>
     trees.some((other) => other.length > 1 && other !== path && isWithin(path, other));

@@ -168,7 +168,10 @@ function toTemplate(word: string, escape: string): string {
     if (piece === quote) quote = "";
     else if (quote === "'") template += literally(piece);
     else if (quote === "" && (piece === '"' || piece === "'")) quote = piece;
-    else if (piece === escape && (quote === "" || ['"', "$", escape].includes(following[0] ?? ""))) {
+    else if (
+      piece === escape &&
+      (quote === "" || ['"', "$", escape].includes(following[0] ?? ""))
+    ) {
       template += literally(following);
       at++;
     } else template += piece.length > 1 ? `\${${piece.slice(1)}}` : piece;
@@ -244,9 +247,18 @@ function applyInstruction(stage: Stage, instruction: Instruction, scope: Scope):
       // A cache only makes a build faster.
       const mounts = listFlags(instruction)
         .filter(([name, value]) => name === "mount" && !value.includes("type=cache"))
-        .map(([, value]) => ({ kind: "skipped", line, why: `--mount=${value} was skipped` }) as const);
+        .map(
+          ([, value]) => ({ kind: "skipped", line, why: `--mount=${value} was skipped` }) as const,
+        );
       const shell = list === null ? stage.shell : null;
-      return add(...mounts, { kind: "run", line, shell, words, env: variables, workdir: stage.workdir });
+      return add(...mounts, {
+        kind: "run",
+        line,
+        shell,
+        words,
+        env: variables,
+        workdir: stage.workdir,
+      });
     }
     case "SHELL":
       if (list === null) throw new Error("SHELL without a list of JSON");

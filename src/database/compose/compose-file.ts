@@ -209,7 +209,9 @@ class Project {
     if (include !== undefined) this.#variables.notes.add("not honoured: include");
     for (const [name, volume] of Object.entries(isObject(volumes) ? volumes : {})) {
       if (isObject(volume) && ("driver_opts" in volume || "external" in volume)) {
-        this.#variables.notes.add(`not honoured: the source of the volume ${name} (it starts empty)`);
+        this.#variables.notes.add(
+          `not honoured: the source of the volume ${name} (it starts empty)`,
+        );
       }
     }
 
@@ -217,7 +219,9 @@ class Project {
       if (isArray(value)) return value.map((item) => expand(item, path));
       if (isObject(value)) {
         const members = Object.entries(value);
-        return Object.fromEntries(members.map(([key, one]) => [key, expand(one, `${path}.${key}`)]));
+        return Object.fromEntries(
+          members.map(([key, one]) => [key, expand(one, `${path}.${key}`)]),
+        );
       }
       try {
         return typeof value === "string" ? this.#variables.expand(value) : value;

@@ -20,7 +20,11 @@ const OVERRIDE = "!override";
 /** @throws with a line for each problem */
 export function parseComposeYaml(text: string): ComposeYaml {
   const lines = new LineCounter();
-  const document = parseYaml(text, lines, { schema: "failsafe", customTags: ["null"], merge: true });
+  const document = parseYaml(text, lines, {
+    schema: "failsafe",
+    customTags: ["null"],
+    merge: true,
+  });
   const problems = document.errors.map(
     ({ pos, message }) => `line ${lines.linePos(pos[0]).line}: ${message}`,
   );
@@ -57,7 +61,9 @@ export function parseComposeYaml(text: string): ComposeYaml {
       return !(RESET in member);
     };
     if (isArray(value)) {
-      return value.filter((item) => isKept(item, "")).map((item) => removeTags(item, [...path, ""]));
+      return value
+        .filter((item) => isKept(item, ""))
+        .map((item) => removeTags(item, [...path, ""]));
     }
     if (!isObject(value)) return value;
     if (OVERRIDE in value) {
@@ -115,7 +121,9 @@ function formatTime(text: string): string {
   const found = TIME.exec(text);
   if (found === null) return text;
 
-  const [year, month, day, ...clock] = found.slice(1, 7).map((part) => (part ?? "").padStart(2, "0"));
+  const [year, month, day, ...clock] = found
+    .slice(1, 7)
+    .map((part) => (part ?? "").padStart(2, "0"));
   const [fraction = "", zone] = found.slice(7);
   const hasWrongZone = /t/i.test(text) !== (zone !== undefined);
   if (hasWrongZone || Number.isNaN(Date.parse(`${year}-${month}-${day}`))) return text;

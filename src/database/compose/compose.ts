@@ -26,7 +26,12 @@ import type {
 } from "../../cluster/launch.js";
 import { escapeBraces } from "../../cluster/node-definition.js";
 import { UsageError } from "../../core/usage-error.js";
-import { type ComposeFile, findComposeFile, readComposeFile, type Service } from "./compose-file.js";
+import {
+  type ComposeFile,
+  findComposeFile,
+  readComposeFile,
+  type Service,
+} from "./compose-file.js";
 import type { Variables } from "./project-variables.js";
 
 /** The Compose files in the subfolders of a project, down to a place such as deploy/local. */

@@ -51,7 +51,9 @@ export function parseEnvFile(text: string, format: "compose" | "raw" = "compose"
     } else if (format === "raw") {
       assignments.push({ line: first, name, template: escapeDollars(take(/[^\n]*/y)!) });
     } else if (text[at] !== '"' && text[at] !== "'") {
-      const template = take(/[^\n]*/y)!.split(" #", 1)[0]!.trimEnd();
+      const template = take(/[^\n]*/y)!
+        .split(" #", 1)[0]!
+        .trimEnd();
       assignments.push({ line: first, name, template });
     } else {
       const end = findClosingQuote(text, at);

@@ -151,7 +151,12 @@ export const serviceSchema = z.object({
     .array(volume)
     .default([])
     .transform(keepLast(({ target }) => target)),
-  depends_on: z.record(text, z.preprocess((value) => value ?? {}, dependency)).default({}),
+  depends_on: z
+    .record(
+      text,
+      z.preprocess((value) => value ?? {}, dependency),
+    )
+    .default({}),
   links: texts.default([]),
   healthcheck: z
     .object({

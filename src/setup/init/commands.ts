@@ -8,7 +8,14 @@ import type { TemplateFields } from "../../database/templates/protocols.js";
 import { isJsonTemplate } from "../../database/templates/template.js";
 import type { TlsSettings } from "../../database/tls.js";
 import { mapPasted, markRequests, type Pasted, readCurlLines, UnclearRequest } from "./curl.js";
-import { type CurlRequest, type Operation, parseHeader, refuse, splitWords, TEXTS } from "./curl-line.js";
+import {
+  type CurlRequest,
+  type Operation,
+  parseHeader,
+  refuse,
+  splitWords,
+  TEXTS,
+} from "./curl-line.js";
 import { nameServer, takeTlsFlags } from "./tls-flags.js";
 
 export interface PastedTemplates {
