@@ -115,6 +115,7 @@ test("on macOS, features that require Linux are reported without an install comm
   const missing = report.findings.filter(({ detail }) => detail === "requires Linux");
   expect(missing.map(({ name, status, install }) => [name, status, install])).toEqual(
     [
+      "signals",
       "network namespaces",
       "libfaketime",
       "disk faults",

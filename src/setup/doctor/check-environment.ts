@@ -62,7 +62,7 @@ const FREE_GB_MIN = 0.2;
 
 /** Features that exist on Linux only, and what does not work without them. */
 const LINUX_ONLY = {
-  "signals in sandboxes": "nodes have no sandbox",
+  signals: "nodes have no sandbox",
   "network namespaces":
     "partitions cut only the links to {peers}, and databases that need their own addresses cannot run",
   libfaketime: "no clock faults in external databases",
@@ -103,7 +103,7 @@ export async function checkEnvironment(db: string | null): Promise<readonly Envi
     ["ports", "needed", ports],
     ["disk", "needed", disk],
     ["process states", "needed", () => processStates(install("procps"))],
-    ["signals in sandboxes", "useful", () => signals(install("gnu-coreutils"))],
+    ["signals", "useful", () => signals(install("gnu-coreutils"))],
     ["cores and memory", "useful", size],
     ["root", "useful", () => root(isRoot)],
     [
