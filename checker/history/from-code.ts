@@ -24,6 +24,12 @@ export function formatRecord(record: unknown): string {
   const members: { [name: string]: unknown } = { ...record };
   if (members["error"] instanceof Error) members["error"] = members["error"].message;
   if (members["end"] === Number.POSITIVE_INFINITY) members["end"] = null;
+  // The times of a table are texts, and the reader would store each of them as a value.
+  for (const name of ["start", "end"]) {
+    const time = members[name];
+    if (typeof time === "string" && /^\d{1,15}$/.test(time)) members[name] = Number(time);
+  }
+
   // Most records are flat, and the platform formats those several times faster.
   return Object.values(members).every(isSimple)
     ? JSON.stringify(members)
