@@ -3,7 +3,6 @@
 import { partition } from "es-toolkit";
 import { formatCount } from "../../checker/base/text.js";
 import type { Remark } from "../../checker/run/run-record.js";
-import type { Validity } from "../../checker/verdict.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import type { KnownDefect } from "../core/traits.js";
 import { UNCOUNTED_MESSAGES } from "../core/trial.js";
@@ -17,6 +16,7 @@ import {
   type SearchRecord,
 } from "../record/records.js";
 import {
+  type Conclusion,
   type JoinedClusters,
   joinClusters,
   joinReasons,
@@ -39,11 +39,6 @@ export interface SearchScope {
   readonly known?: readonly KnownDefect[];
   /** Set if the search cannot pass, because it lacks a fault that the definition names. */
   readonly untestedPromise?: SearchVerdict["missing"];
-}
-
-export interface Conclusion extends JoinedClusters {
-  readonly status: Validity;
-  readonly because: string;
 }
 
 export function describeScope(

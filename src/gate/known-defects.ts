@@ -4,8 +4,8 @@ import { formatCount, formatList } from "../../checker/base/text.js";
 import type { KnownDefect } from "../core/traits.js";
 import { nameDefect } from "../diagnosis/defects.js";
 import type { RunSummary } from "../record/cluster.js";
+import type { Conclusion } from "../record/summary.js";
 import { countKnown } from "../record/triggers.js";
-import type { Conclusion } from "./conclusion.js";
 
 /**
  * `conclusion` has judged without them already.

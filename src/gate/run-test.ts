@@ -24,7 +24,7 @@ import {
   listTrialRecords,
   type SearchRecord,
 } from "../record/records.js";
-import { joinClusters, summarizeRun } from "../record/summary.js";
+import { type Conclusion, joinClusters, summarizeRun } from "../record/summary.js";
 import { isOfReruns, NO_TAKEOVER } from "../rerun/policy.js";
 import type { FinishedRun } from "../run/result.js";
 import { findSign } from "../search/cluster.js";
@@ -34,13 +34,7 @@ import { recoverRecords } from "../search/resume.js";
 import { runSearch, type SearchOptions } from "../search/search.js";
 import { joinShares } from "../search/shares.js";
 import { limitJobs, type Runner } from "../search/workers.js";
-import {
-  type Conclusion,
-  concludeSearch,
-  describeScope,
-  judgeScope,
-  leaveUnknown,
-} from "./conclusion.js";
+import { concludeSearch, describeScope, judgeScope, leaveUnknown } from "./conclusion.js";
 import { FoundDefects } from "./found-defects.js";
 import { addKnownDefects } from "./known-defects.js";
 import { createGatePolicy, describeProgress, type GatePlan } from "./policy.js";

@@ -78,6 +78,12 @@ export interface JoinedClusters {
   readonly outline: Outline;
 }
 
+/** Those clusters, with the verdict of their test. */
+export interface Conclusion extends JoinedClusters {
+  readonly status: Validity;
+  readonly because: string;
+}
+
 /** What the reruns of a search add to its clusters. */
 export interface RerunResults {
   /** The clusters that have made reruns. They give stories and further defects, but add to no count. */
@@ -235,6 +241,7 @@ function findDefects(
         sightings.some((own) => own.run === one),
     );
 
+    const among = without.length > 0 ? group.trials : trials;
     const defect = createDefect({
       name,
       ...explainDefect(
@@ -245,11 +252,7 @@ function findDefects(
       count: counted.includes(group)
         ? sumBy(sightings, (one) => countTrials(one.run.findings, name))
         : 0,
-      trials: sightings.every((one) => one.run.trials === 0)
-        ? 0
-        : without.length > 0
-          ? group.trials
-          : trials,
+      trials: sightings.every((one) => one.run.trials === 0) ? 0 : among,
       ...(trigger && { trigger }),
       ...(without.length > 0 && { without }),
       run,

@@ -117,7 +117,7 @@ export const countProgress = (
 });
 
 /** The signatures of the defects that the records prove, each once. */
-export const listDefects = (records: readonly SearchRecord[]): readonly string[] => [
+const listDefects = (records: readonly SearchRecord[]): readonly string[] => [
   ...new Set(
     listClusterRecords(records)
       .flatMap(({ summary }) => summary?.findings ?? [])
