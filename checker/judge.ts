@@ -17,11 +17,13 @@ import { errorMessage } from "./base/text.js";
 import { checkLinearizable, type LinearizableOptions } from "./check-linearizable.js";
 import { type CheckerName, isAmong, toCheckerName } from "./checker-names.js";
 import { type DetailsByChecker, findDetails, hasAllowedExits, hasComparedDumps } from "./checks.js";
+import { parseConsistencyName } from "./consistency/models.js";
 import { checkStrongest } from "./consistency/strongest.js";
 import { checkIntact } from "./edge-cases.js";
 import type { FaultEvent } from "./history/event.js";
 import { cutHistory, type History } from "./history/operation.js";
 import { columnsOf } from "./history/operation-columns.js";
+import { STEPS_MAX } from "./linearizability/merge.js";
 import { isModelError } from "./model/model.js";
 import { createModel } from "./model/models.js";
 import { checkAvailability } from "./run/availability.js";
@@ -132,13 +134,15 @@ export interface JudgeOptions {
   readonly latestWriteWins?: boolean;
   /** The minimum share of successful operations, 0..1, for the check "available". */
   readonly availability?: number;
-  /** Step budget of the linearizability search. */
+  /** Step budget of the search for linearizability, and for each expected consistency model. */
   readonly stepsMax?: number;
+  /** Step budget of each expected consistency model. Default: `stepsMax`. */
+  readonly consistencyStepsMax?: number;
   /** Sequential specification of the object. Default: detected from the operation names. */
   readonly model?: LinearizableOptions["model"];
   /**
    * Checkers to run in addition to those of the expectations, for information. Default: all that
-   * apply.
+   * apply, but in a long history without the weaker consistency models.
    */
   readonly informational?: readonly CheckerName[];
   /** Whether to measure latency, throughput and availability, too. Default: true. */
@@ -185,25 +189,64 @@ type CheckTable = {
 };
 
 /**
- * The step budget for finding the strongest consistency model if none is expected. It grows with
- * the length of the history. It is small, because with repeated values sequential consistency is
- * decided early or not at all, and its search would take most of the time of a check.
+ * The step budget of the consistency models that decide no expectation. It is small, because with
+ * repeated values sequential consistency is decided early or not at all, and its search would take
+ * most of the time of a check. The scorecard of a run shows these models, and so does a caller who
+ * names their checker. Anybody else gets them only as long as they take a fraction of a second.
  */
-const informationalStepsMax = (operations: number): number => Math.min(2e8, 1e7 + 3e3 * operations);
+function limitOtherModels(history: History, { isRun, informational }: JudgeOptions): number {
+  const isWanted = isRun === true || informational?.includes("consistency") === true;
+  return isWanted ? Math.min(2e8, 1e7 + 3e3 * columnsOf(history).count) : 1e7;
+}
+
+/** The step budget of the search for linearizability. Unless it is wanted, it grows with the history. */
+export function limitLinearizable(
+  history: History,
+  options: Pick<JudgeOptions, "stepsMax" | "isRun" | "expectedChecks" | "consistency">,
+): number {
+  const { stepsMax = STEPS_MAX, isRun, expectedChecks, consistency = ["linearizable"] } = options;
+  const isExpectedModel = consistency
+    .map(parseConsistencyName)
+    .some((parsed) => parsed.kind === "model" && parsed.model === "linearizable");
+  const isWanted =
+    isRun === true ||
+    options.stepsMax !== undefined ||
+    expectedChecks.length === 0 ||
+    expectedChecks.includes("linearizable") ||
+    (expectedChecks.includes("consistency") && isExpectedModel);
+  return isWanted ? stepsMax : Math.min(stepsMax, 2e6 + 100 * columnsOf(history).count);
+}
+
+const checkModels: Check<DetailsByChecker["consistency"]> = (history, options, verdictOf) => {
+  const { consistency: expected, expectedChecks, stepsMax, model } = options;
+  const othersStepsMax = limitOtherModels(history, options);
+  const budget = expectedChecks.includes("consistency")
+    ? { expectedStepsMax: options.consistencyStepsMax ?? stepsMax, othersStepsMax }
+    : { stepsMax: othersStepsMax, isInformational: true };
+  const check = (linearizable: CheckResult | undefined) =>
+    checkStrongest(history, { ...budget, expected, linearizable });
+
+  const quick = verdictOf("linearizable") ?? undefined;
+  const found = check(quick);
+
+  // With repeated values, often only linearizability proves a model. Then it gets its whole budget.
+  const mayStillHold =
+    expectedChecks.includes("consistency") &&
+    found.status === "unknown" &&
+    quick?.status === "unknown" &&
+    limitLinearizable(history, options) < (stepsMax ?? STEPS_MAX);
+  const thorough = mayStillHold ? checkLinearizable(history, { model, explain: false }) : null;
+  return thorough?.status === "valid" ? check(thorough) : found;
+};
 
 /** Checkers that understand only register operations. */
 const REGISTER_CHECKERS: CheckTable = {
-  linearizable: (history, { stepsMax, model }) => checkLinearizable(history, { stepsMax, model }),
-  consistency: (history, { consistency, expectedChecks }, verdictOf) => {
-    const budget = expectedChecks.includes("consistency")
-      ? {}
-      : { stepsMax: informationalStepsMax(columnsOf(history).count), isInformational: true };
-    return checkStrongest(history, {
-      ...budget,
-      expected: consistency,
-      linearizable: verdictOf("linearizable") ?? undefined,
-    });
-  },
+  linearizable: (history, options) =>
+    checkLinearizable(history, {
+      stepsMax: limitLinearizable(history, options),
+      model: options.model,
+    }),
+  consistency: checkModels,
   fresh: checkStaleness,
 };
 
@@ -479,7 +522,7 @@ function runOwnChecker(
 }
 
 /** The step budgets for checking a part of a history. Each takes about a second. */
-const PART_STEPS_MAX = { linearizable: 1e6, isolation: 1e8 };
+const PART_STEPS_MAX = { linearizable: 1e6, consistency: 1e8, isolation: 1e8 };
 
 /** The options for a quick check of these expectations, and of nothing else. */
 function narrowOptions(options: JudgeOptions, expectedChecks: readonly CheckName[]): JudgeOptions {
@@ -493,6 +536,7 @@ function narrowOptions(options: JudgeOptions, expectedChecks: readonly CheckName
     expectedChecks,
     workload: bounded,
     stepsMax: PART_STEPS_MAX.linearizable,
+    consistencyStepsMax: PART_STEPS_MAX.consistency,
     checkers: [],
     informational: [],
     knownVerdicts: {},

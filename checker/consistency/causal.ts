@@ -4,6 +4,7 @@
  * AWDIT (PLDI 2025), only the last visible write of each session to a key is compared.
  */
 
+import { Clocks, EMPTY } from "./clocks.js";
 import { addEdge, sortTopologically } from "./cycle.js";
 import {
   createCycleViolation,
@@ -15,76 +16,83 @@ import {
   type RuleFinding,
   type StepBudget,
 } from "./finding.js";
-import {
-  type Clock,
-  computeCausalOrder,
-  forEachLastVisible,
-  visitReads,
-  type WriteClocks,
-} from "./past.js";
+import { computeCausalOrder, computePasts } from "./past.js";
 import {
   createCausalCycleViolation,
   describeGivenStep,
   eventReference,
 } from "./session-guarantees.js";
-import { collectSessionWrites, FROM_INITIAL, type Sessions } from "./sessions.js";
+import { FROM_INITIAL, groupByKey, IS_WRITE, type Sessions } from "./sessions.js";
 
 /**
  * CC: the causal order has no cycle, and no read returns a value that was overwritten in its causal
- * past. Keeps a clock per write, which takes writes times sessions of memory.
+ * past.
  */
 export const checkCausal = (sessions: Sessions, budget: StepBudget): RuleFinding => {
   const { edges, found } = computeCausalOrder(sessions);
   if (found.kind === "cycle") return createCausalCycleViolation(sessions, edges, found.edges);
-  if (sessions.writes * sessions.processes.length > CLOCK_ENTRIES_MAX) return OUT_OF_BUDGET;
 
-  const writesByKey = collectSessionWrites(sessions, "own");
-  let finding: RuleFinding = HOLDS;
-  const visit = (read: number, past: Clock, pasts: WriteClocks): void => {
-    const writer = sessions.writer[read] ?? FROM_INITIAL;
-    forEachLastVisible(writesByKey[sessions.key[read]!] ?? [], past, (visibleWrite) => {
-      if (finding.kind === "broken" || visibleWrite === writer) return;
-      if (writer === FROM_INITIAL) {
-        finding = overwrittenInitial(sessions, read, visibleWrite);
-        return;
-      }
-
-      // The value was overwritten if its write is in the causal past of the visible write.
-      const seenUntil = pasts.ofWrite(visibleWrite)?.[sessions.session[writer]!] ?? 0;
-      if (seenUntil > writer) {
-        finding = overwritten(sessions, read, { writer, overwriter: visibleWrite });
-      }
-    });
-  };
-
-  if (!visitReads(sessions, found.nodes, { budget, keep: true, visit })) return OUT_OF_BUDGET;
-  return finding;
+  return visitRivals(sessions, found.nodes, budget, ({ read, writer, rival, followsWriter }) =>
+    followsWriter ? overwritten(sessions, read, { writer, overwriter: rival }) : HOLDS,
+  );
 };
 
-/** This many entries take 400 MB. */
-const CLOCK_ENTRIES_MAX = 1e8;
+/** A write to the key of a read that is in the causal past of the read, but not in that of its value. */
+interface Rival {
+  readonly read: number;
+  /** The write that the read returned. */
+  readonly writer: number;
+  readonly rival: number;
+  /** Whether `writer` is in the causal past of the rival. */
+  readonly followsWriter: boolean;
+}
+
+/**
+ * Calls `visit` with the last rival in each session of each read, until it returns a violation. A
+ * read of the initial value must have no rival.
+ */
+function visitRivals(
+  sessions: Sessions,
+  topological: Int32Array,
+  budget: StepBudget,
+  visit: (rival: Rival) => RuleFinding,
+): RuleFinding {
+  const clocks = new Clocks(sessions, budget);
+  const pasts = computePasts(sessions, topological, clocks);
+  if (pasts === null) return OUT_OF_BUDGET;
+
+  const writes = groupByKey(sessions, "writes");
+  let finding = HOLDS;
+  for (let i = 0; i < topological.length && finding === HOLDS; i++) {
+    const read = topological[i]!;
+    const writer = sessions.writer[read]!;
+    if (writer === IS_WRITE) continue;
+
+    const known = writer === FROM_INITIAL ? EMPTY : pasts[writer]!;
+    clocks.visitLast(writes(sessions.key[read]!), { past: pasts[read]!, known }, (rival) => {
+      finding =
+        writer === FROM_INITIAL
+          ? overwrittenInitial(sessions, read, rival)
+          : visit({ read, writer, rival, followsWriter: clocks.contains(pasts[rival]!, writer) });
+      return finding !== HOLDS;
+    });
+    if (finding === HOLDS && clocks.isExhausted) return OUT_OF_BUDGET;
+  }
+  return finding;
+}
 
 /** CCv: CC, and one order of all writes explains every read. */
 export const checkCausalConvergence = (sessions: Sessions, budget: StepBudget): RuleFinding => {
   const { edges, found } = computeCausalOrder(sessions);
   if (found.kind === "cycle") return createCausalCycleViolation(sessions, edges, found.edges);
-
-  const writesByKey = collectSessionWrites(sessions, "own");
   const givenEdgeCount = edges.from.length;
 
   // A write that is visible to a read must precede the write that the read returned.
-  let finding: RuleFinding = HOLDS;
-  const visit = (read: number, past: Clock): void => {
-    const writer = sessions.writer[read] ?? FROM_INITIAL;
-    forEachLastVisible(writesByKey[sessions.key[read]!] ?? [], past, (visibleWrite) => {
-      if (visibleWrite === writer) return;
-      if (writer !== FROM_INITIAL) addEdge(edges, visibleWrite, writer, read);
-      else if (finding.kind === "holds") finding = overwrittenInitial(sessions, read, visibleWrite);
-    });
-  };
-
-  if (!visitReads(sessions, found.nodes, { budget, keep: false, visit })) return OUT_OF_BUDGET;
-  if (finding.kind !== "holds") return finding;
+  const finding = visitRivals(sessions, found.nodes, budget, ({ read, writer, rival }) => {
+    addEdge(edges, rival, writer, read);
+    return HOLDS;
+  });
+  if (finding !== HOLDS) return finding;
 
   const arbitration = sortTopologically(sessions.writer.length, edges);
   if (arbitration.kind === "order") return HOLDS;

@@ -23,12 +23,12 @@ export function completeProof(
 ): readonly Operation[] | null {
   const invocations = new Set(named.map(({ invoked }) => invoked));
   const isNamed = ({ invoked }: Operation): boolean => invocations.has(invoked);
-  const invokedAt = (node: number): number => sessions.op[node]!.invoked;
+  const invokedAt = (node: number): number => sessions.invoked[node]!;
 
   // The links of a chain are close in time, so in this order large pieces can go at once.
-  const nodes = [...sessions.op.keys()].sort((a, b) => invokedAt(a) - invokedAt(b));
-  const fixed = nodes.filter((node) => isNamed(sessions.op[node]!));
-  const others = nodes.filter((node) => !isNamed(sessions.op[node]!));
+  const nodes = [...sessions.invoked.keys()].sort((a, b) => invokedAt(a) - invokedAt(b));
+  const fixed = nodes.filter((node) => invocations.has(invokedAt(node)));
+  const others = nodes.filter((node) => !invocations.has(invokedAt(node)));
 
   const budget = { left: CHECKED_MAX };
   const keepIfViolated = (rest: readonly number[]): readonly number[] | null => {
@@ -39,8 +39,9 @@ export function completeProof(
   const links = keepIfViolated([]) ?? minimize(others, keepIfViolated, budget);
   if (budget.left <= 0) return null;
 
-  const { op } = restrictSessions(sessions, [...fixed, ...links]);
-  return [...new Set(op)].sort((a, b) => a.invoked - b.invoked);
+  const { invoked, operation } = restrictSessions(sessions, [...fixed, ...links]);
+  const proof = new Map(Array.from(invoked, (event, node) => [event, operation(node)]));
+  return [...proof.values()].sort((a, b) => a.invoked - b.invoked);
 }
 
 /** Keeps only these nodes, and the writes that they have read. */
@@ -58,7 +59,8 @@ function restrictSessions(sessions: Sessions, chosen: readonly number[]): Sessio
     session: select(sessions.session),
     key: select(sessions.key),
     writer,
-    op: kept.map((node) => sessions.op[node]!),
+    invoked: select(sessions.invoked),
+    operation: (node) => sessions.operation(kept[node]!),
     reads: kept.length - writes,
     writes,
   };

@@ -30,7 +30,7 @@ export const findCycleReasons = (
 ): ReadonlySet<number> => {
   const nodes = new Set<number>();
   const agenda = new Set(cycle);
-  const links = groupRows(Int32Array.from(edges.from), programs.operations.length);
+  const links = groupRows(Int32Array.from(edges.from), programs.count);
   let searches = 0;
 
   // The loop also visits the edges that are added to the set while it runs.
@@ -140,7 +140,8 @@ const removeWithDependents = (
   let previousSize = -1;
   while (previousSize !== removedOps.size + removedValues.size) {
     previousSize = removedOps.size + removedValues.size;
-    for (const [node, op] of programs.operations.entries()) {
+    for (let node = 0; node < programs.count; node++) {
+      const op = programs.operation(node);
       const from = programs.from[node]!;
       const to = programs.to[node]!;
       if (removedValues.has(from) || removedValues.has(to)) removedOps.add(op);

@@ -39,10 +39,11 @@ export const createViolation = (
   sessions: Sessions,
   pattern: string,
   why: string,
-  nodes: readonly (number | undefined)[],
+  nodes: readonly number[],
 ): RuleFinding => {
-  const ops = new Set(nodes.map((node) => (node === undefined ? undefined : sessions.op[node])));
-  return { kind: "broken", pattern, why, ops: [...ops].filter((op) => op !== undefined) };
+  // The two nodes of a cas are one operation.
+  const ops = new Map(nodes.map((node) => [sessions.invoked[node], sessions.operation(node)]));
+  return { kind: "broken", pattern, why, ops: [...ops.values()] };
 };
 
 /** One step of a cycle: the node `from` must precede the node `to`. */
@@ -104,10 +105,8 @@ export const createCycleViolation = (
 const SENTENCES_MAX = 6;
 
 /** Describes the operation of a node, such as `client 3's write of "x" = 5 (#12)`. */
-export const describeNode = (sessions: Sessions, node: number): string => {
-  const op = sessions.op[node];
-  return op === undefined ? "?" : describeOperation(op);
-};
+export const describeNode = (sessions: Sessions, node: number): string =>
+  describeOperation(sessions.operation(node));
 
 export const describeOperation = (op: Operation): string => {
   const key = op.key === null ? "" : `key ${formatValue(op.key)} = `;

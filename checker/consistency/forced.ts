@@ -73,7 +73,7 @@ export class Saturation {
   #linkedCount = 0;
 
   constructor(programs: Programs, budget: StepBudget) {
-    const count = programs.operations.length;
+    const count = programs.count;
     this.#programs = programs;
     this.edges = buildSessionAndReadEdges({ session: programs.program, writer: programs.source });
     this.#budget = budget;
@@ -108,7 +108,7 @@ export class Saturation {
    */
   saturate(): ForcedOrder {
     // The constructor leaves the clocks empty if they would take too much memory.
-    if (this.#past.length < this.#programs.operations.length * this.#width) {
+    if (this.#past.length < this.#programs.count * this.#width) {
       return { kind: "budget" };
     }
 
@@ -153,7 +153,7 @@ export class Saturation {
     const stepsPerNode = 1 + 2 * this.#width;
     for (;;) {
       if (this.#hasCycle) {
-        const found = sortTopologically(this.#programs.operations.length, this.edges);
+        const found = sortTopologically(this.#programs.count, this.edges);
         return found.kind === "cycle" ? { kind: "cycle", cycle: found.edges } : { kind: "budget" };
       }
       if (!spend(this.#budget, stepsPerNode)) return { kind: "budget" };

@@ -10,12 +10,12 @@
  * that nobody read, because they may not have happened.
  */
 
-import { addTo } from "../base/lists.js";
 import { memoize } from "../base/memoize.js";
+import { accessesByKey } from "../history/accesses.js";
 import type { Json } from "../history/event.js";
+import { groupRows, pickRows } from "../history/int-columns.js";
 import type { History, Operation } from "../history/operation.js";
 import { columnsFrom, columnsOf, type OperationColumns } from "../history/operation-columns.js";
-import { registersOf } from "../history/registers.js";
 import { INIT, markRelevant, NONE, registersIn } from "../linearizability/register-history.js";
 
 export { NONE };
@@ -30,7 +30,10 @@ export const NO_WRITER = -3;
 const PLAIN_WRITE = -4;
 
 export interface Programs {
-  readonly operations: readonly Operation[];
+  /** The number of nodes. */
+  readonly count: number;
+  /** The operation of a node. */
+  readonly operation: (node: number) => Operation;
   /** Per program: its process. */
   readonly processes: readonly number[];
   /** The nodes of program p are `start[p]` to `start[p + 1] - 1`. */
@@ -46,7 +49,7 @@ export interface Programs {
   /** Per node: the node whose value it read, or one of the constants above. */
   readonly source: Int32Array;
   /** Per node: the event index of its invocation. */
-  readonly begun: Float64Array;
+  readonly begun: Int32Array;
   /** Per node: the event index of its completion; +Infinity if the outcome is unknown. */
   readonly ended: Float64Array;
   /** Per node: 1 if it certainly took effect and must be in the order, otherwise 0. */
@@ -74,8 +77,11 @@ export interface RegisterPrograms {
  */
 export const programsOf = memoize((history: History): RegisterPrograms => {
   const columns = columnsOf(history);
+  const accesses = accessesByKey(columns);
+  const changedKeys = accesses.filter((ofKey) => ofKey.foreign.length > 0).map(({ key }) => key);
+  // An operation without a key may have written any key.
   const foreign = new Set(
-    registersOf(history).flatMap(({ key, isForeign }) => (isForeign ? [key] : [])),
+    changedKeys.includes(null) ? accesses.map(({ key }) => key) : changedKeys,
   );
   if (foreign.size === 0 && columns.siblings.size === 0) {
     return { programs: programsIn(columns), leftOut: 0 };
@@ -120,32 +126,33 @@ const programsIn = (columns: OperationColumns): Programs => {
   }
 
   // Number the nodes process by process.
-  const byProcess = new Map<number, number[]>();
-  for (let row = 0; row < count; row++) if (key[row] !== NONE) addTo(byProcess, process[row]!, row);
-  const rows = Int32Array.from([...byProcess.values()].flat());
-  const start = new Int32Array(byProcess.size + 1);
-  const program = new Int32Array(rows.length);
-  for (const [p, rowsOfProcess] of [...byProcess.values()].entries()) {
-    start[p + 1] = start[p]! + rowsOfProcess.length;
-    program.fill(p, start[p], start[p + 1]);
-  }
+  const programByProcess = new Map<number, number>();
+  const programOfRow = key.map((ofRow, row) => {
+    if (ofRow === NONE) return NONE;
+    if (!programByProcess.has(process[row]!)) {
+      programByProcess.set(process[row]!, programByProcess.size);
+    }
+    return programByProcess.get(process[row]!)!;
+  });
+  const { start, rows } = groupRows(programOfRow, programByProcess.size);
 
   const nodes = {
-    from: rows.map((row) => from[row]!),
-    to: rows.map((row) => to[row]!),
-    ended: Float64Array.from(rows, (row) => ended[row]!),
+    from: pickRows(from, rows),
+    to: pickRows(to, rows),
+    ended: new Float64Array(rows.length).map((_, node) => ended[rows[node]!]!),
   };
   const writer = findWriters(nodes.to, initial, values);
   const source = nodes.from.map((value) => (value === NONE ? PLAIN_WRITE : writer[value]!));
   return {
     ...nodes,
-    operations: Array.from(rows, (row) => columns.operation(row)),
-    processes: [...byProcess.keys()],
+    count: rows.length,
+    operation: (node) => columns.operation(rows[node]!),
+    processes: [...programByProcess.keys()],
     start,
-    program,
-    key: rows.map((row) => key[row]!),
+    program: pickRows(programOfRow, rows),
+    key: pickRows(key, rows),
     source,
-    begun: Float64Array.from(rows, (row) => invoked[row]!),
+    begun: pickRows(invoked, rows),
     required: requiredOf(nodes.ended, source),
     keys: registers.length,
     initial,
@@ -172,7 +179,8 @@ const requiredOf = (ended: Float64Array, source: Int32Array): Uint8Array => {
 const findWriters = (to: Int32Array, initial: Int32Array, values: number): Int32Array => {
   const writer = new Int32Array(values).fill(NO_WRITER);
   for (const value of initial) writer[value] = INITIAL_VALUE;
-  for (const [node, value] of to.entries()) {
+  for (let node = 0; node < to.length; node++) {
+    const value = to[node]!;
     if (value !== NONE) writer[value] = writer[value] === NO_WRITER ? node : SEVERAL_WRITERS;
   }
   return writer;

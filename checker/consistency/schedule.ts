@@ -62,7 +62,7 @@ class Schedule {
   readonly #isPlaced: Uint8Array;
 
   constructor(programs: Programs, edges: EdgeList, anchors: Float64Array) {
-    const count = programs.operations.length;
+    const count = programs.count;
     this.#programs = programs;
     this.#edges = edges;
 
@@ -125,9 +125,7 @@ class Schedule {
   #valueReadBy(node: number): number {
     const source = this.#programs.source[node]!;
     if (source >= 0) return source;
-    return source === INITIAL_VALUE
-      ? this.#programs.operations.length + this.#programs.key[node]!
-      : NONE;
+    return source === INITIAL_VALUE ? this.#programs.count + this.#programs.key[node]! : NONE;
   }
 
   #enqueue(node: number): void {

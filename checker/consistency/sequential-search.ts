@@ -94,7 +94,7 @@ const searchAmbiguous = (programs: Programs, budget: StepBudget): OrderSearchRes
 
   const attempt = tryOrders(programs, forced.edges, budget);
   if (attempt.kind === "none") {
-    return { kind: "exhausted", nodes: [...programs.operations.keys()], cases: 0 };
+    return { kind: "exhausted", nodes: [...programs.source.keys()], cases: 0 };
   }
   if (attempt.kind === "order" && !isValidOrder(programs, attempt.nodes)) {
     return { kind: "budget", placed: 0 };

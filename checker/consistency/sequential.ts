@@ -54,7 +54,7 @@ export const checkSequential = (
   const found = findVerdict(programs, budget);
 
   // An order of the checked operations says nothing about the reads that were left out.
-  const isIncomplete = leftOut > 0 && (found.kind === "valid" || programs.operations.length === 0);
+  const isIncomplete = leftOut > 0 && (found.kind === "valid" || programs.count === 0);
   const counterexample = [...(found.core ?? [])].sort((a, b) => a.invoked - b.invoked);
 
   const severalWriters = programs.source.filter((source) => source === SEVERAL_WRITERS).length;
@@ -64,7 +64,7 @@ export const checkSequential = (
     because: isIncomplete ? describeLeftOut(leftOut) : found.because,
     witness: eventsOf(counterexample),
     details: {
-      operations: programs.operations.length,
+      operations: programs.count,
       processes: programs.processes.length,
       keys: programs.keys,
       leftOut,
@@ -93,7 +93,7 @@ interface Found {
 }
 
 const findVerdict = (programs: Programs, budget: StepBudget): Found => {
-  const { operations, source } = programs;
+  const { count, source } = programs;
   // Every source except that of a plain write belongs to a read or a cas.
   const hasReads = source.some((seen) => seen >= SEVERAL_WRITERS || seen === NO_WRITER);
   if (!hasReads) {
@@ -107,8 +107,8 @@ const findVerdict = (programs: Programs, budget: StepBudget): Found => {
   const thinAir = source.findIndex(
     (seen, node) => seen === NO_WRITER && programs.required[node] === 1,
   );
-  const phantom = operations[thinAir];
-  if (phantom !== undefined) {
+  if (thinAir !== -1) {
+    const phantom = programs.operation(thinAir);
     const because = `Client ${clientOf(phantom)} read ${formatValue(valueRead(phantom))} (#${phantom.invoked}), which was never written.`;
     return { placed: 0, kind: "invalid", because, pattern: "thin air", core: [phantom] };
   }
@@ -119,7 +119,7 @@ const findVerdict = (programs: Programs, budget: StepBudget): Found => {
     return { kind: "valid", because, placed: decided.nodes.length };
   }
   if (decided.kind === "budget") {
-    const because = `Not decided within the budget of ${budget.stepsMax} steps: the longest order found has ${decided.placed} of ${operations.length} operations.`;
+    const because = `Not decided within the budget of ${budget.stepsMax} steps: the longest order found has ${decided.placed} of ${count} operations.`;
     return { kind: "unknown", because, placed: decided.placed };
   }
   return { placed: 0, kind: "invalid", ...explainRefutation(programs, decided) };
@@ -132,12 +132,12 @@ const explainRefutation = (
   programs: Programs,
   decided: Refuted,
 ): { readonly because: string; readonly pattern: string; readonly core: readonly Operation[] } => {
-  const { operations, initialValues } = programs;
+  const { count, operation, initialValues } = programs;
   const nodes =
     decided.kind === "cycle"
       ? findCycleReasons(programs, decided.edges, decided.cycle)
       : new Set(decided.nodes);
-  let part = [...nodes].sort((a, b) => a - b).flatMap((node) => operations[node] ?? []);
+  let part = [...nodes].sort((a, b) => a - b).map(operation);
 
   // The nodes reported by an exhausted search may not suffice for a proof. Then a small history is
   // used as a whole.
@@ -145,7 +145,7 @@ const explainRefutation = (
     steps: 0,
     stepsMax: CORE_STEPS_MAX,
   });
-  if (!isProof && operations.length <= WHOLE_MAX) part = [...operations];
+  if (!isProof && count <= WHOLE_MAX) part = Array.from(programs.source.keys(), operation);
   const core = shrinkOperations(part, initialValues);
 
   // If the constraints of the core have a cycle, its steps are the explanation.
@@ -186,8 +186,8 @@ const describeStep = (programs: Programs, { edges }: Saturation, edge: number): 
   const from = edges.from[edge]!;
   const to = edges.to[edge]!;
   const by = edges.by[edge] ?? BY_SESSION;
-  const first = programs.operations[from]!;
-  const second = programs.operations[to]!;
+  const first = programs.operation(from);
+  const second = programs.operation(to);
 
   if (by === BY_SESSION) {
     return `client ${clientOf(first)}'s ${nameOperation(first)} precedes its ${nameOperation(second)}`;
@@ -199,8 +199,9 @@ const describeStep = (programs: Programs, { edges }: Saturation, edge: number): 
 
   // The read `by` implied the edge. By rule 1 of forced.ts the edge leads from another write to the
   // returned write. By rule 2 it leads from the read itself to a later write.
-  const reader = programs.operations[by]!;
-  const write = programs.operations[programs.source[by] ?? BY_SESSION];
+  const reader = programs.operation(by);
+  const source = programs.source[by]!;
+  const write = source < 0 ? undefined : programs.operation(source);
   if (by !== from) {
     return `${describeOperation(reader)} follows ${describeOperation(first)}, so the ${nameOperation(first)} precedes the ${nameOperation(second)}, whose value was read`;
   }

@@ -13,6 +13,7 @@
 
 import { countBelow } from "../base/lists.js";
 import { clientOf } from "../history/operation.js";
+import { type Clock, Clocks, EMPTY } from "./clocks.js";
 import { addEdge, BY_SESSION, createEdges, type EdgeList, sortTopologically } from "./cycle.js";
 import {
   createCycleViolation,
@@ -26,8 +27,8 @@ import {
   type StepBudget,
   spend,
 } from "./finding.js";
-import { type Clock, computeCausalOrder, forEachLastVisible, visitReads } from "./past.js";
-import { collectSessionWrites, FROM_INITIAL, IS_WRITE, type Sessions } from "./sessions.js";
+import { computeCausalOrder, computePasts } from "./past.js";
+import { FROM_INITIAL, groupByKey, IS_WRITE, type Sessions } from "./sessions.js";
 
 /** A read of the initial value although it had to see a write. */
 interface MissedWrite {
@@ -141,37 +142,37 @@ export const checkMonotonicWrites = (sessions: Sessions, budget: StepBudget): Ru
   let missed: MissedWrite | null = null;
 
   // The writes of one session to one key are applied in the order of the session.
-  const writesByKey = collectSessionWrites(sessions, "own");
-  for (const perSession of writesByKey) {
-    for (const { write } of perSession) {
-      for (const [i, node] of write.entries()) {
-        const before = write[i - 1];
-        if (before !== undefined) addEdge(edges, before, node, BY_SESSION);
-      }
+  const writes = groupByKey(sessions, "writes");
+  for (let key = 0; key < sessions.keys; key++) {
+    const ofKey = writes(key);
+    for (let i = 1; i < ofKey.length; i++) {
+      const isSameSession = sessions.session[ofKey[i - 1]!] === sessions.session[ofKey[i]!];
+      if (isSameSession) addEdge(edges, ofKey[i - 1]!, ofKey[i]!, BY_SESSION);
     }
   }
 
   // A session that has read a write must see everything up to that write in the writer's session.
-  const count = sessions.processes.length;
-  const seen: Clock = new Int32Array(count);
-  let session = -1;
-  for (const [node, writer] of sessions.writer.entries()) {
-    if (sessions.session[node] !== session) {
-      session = sessions.session[node]!;
-      seen.set(sessions.start.subarray(0, count));
-    }
-    if (writer === IS_WRITE) continue;
+  const clocks = new Clocks(sessions, budget);
+  const constrainSession = (session: number): void => {
+    // What the previous read of a key had to see precedes its value, and so the next read's value.
+    const knownByKey = new Map<number, Clock>();
+    let past = EMPTY;
+    for (let read = sessions.start[session]!; read < sessions.start[session + 1]!; read++) {
+      const writer = sessions.writer[read]!;
+      if (writer === IS_WRITE) continue;
+      if (writer >= 0) past = clocks.including(past, writer);
 
-    const perSession = writesByKey[sessions.key[node]!] ?? [];
-    if (!spend(budget, perSession.length + 1)) return OUT_OF_BUDGET;
-    if (writer >= 0) {
-      const writerSession = sessions.session[writer]!;
-      seen[writerSession] = Math.max(seen[writerSession]!, writer + 1);
+      const key = sessions.key[read]!;
+      clocks.visitLast(writes(key), { past, known: knownByKey.get(key) ?? EMPTY }, (write) => {
+        if (writer === FROM_INITIAL) missed ??= { read, write };
+        else if (write !== writer) addEdge(edges, write, writer, read);
+      });
+      knownByKey.set(key, past);
     }
-    forEachLastVisible(perSession, seen, (write) => {
-      if (writer === FROM_INITIAL) missed ??= { read: node, write };
-      else if (write !== writer) addEdge(edges, write, writer, node);
-    });
+  };
+  for (const session of sessions.processes.keys()) {
+    clocks.temporarily(() => constrainSession(session));
+    if (clocks.isExhausted) return OUT_OF_BUDGET;
   }
   return checkConstraints(sessions, "monotonic-writes", { edges, missed });
 };
@@ -192,16 +193,30 @@ export const checkWritesFollowReads = (sessions: Sessions, budget: StepBudget): 
 
   const { edges } = monotonicReadConstraints(sessions);
   let missed: MissedWrite | null = null;
-  const writesByKey = collectSessionWrites(sessions, "read");
-  const visit = (node: number, past: Clock): void => {
-    const writer = sessions.writer[node] ?? FROM_INITIAL;
-    forEachLastVisible(writesByKey[sessions.key[node]!] ?? [], past, (write) => {
-      if (writer === FROM_INITIAL) missed ??= { read: node, write };
-      else if (write !== writer) addEdge(edges, write, writer, node);
+  const clocks = new Clocks(sessions, budget);
+  const pasts = computePasts(sessions, causal.found.nodes, clocks);
+  if (pasts === null) return OUT_OF_BUDGET;
+
+  const reads = groupByKey(sessions, "reads");
+  for (const read of causal.found.nodes) {
+    const writer = sessions.writer[read]!;
+    if (writer === IS_WRITE) continue;
+
+    // What an earlier read had to see precedes its value, so one such read stands for its past.
+    const ofKey = reads(sessions.key[read]!);
+    const past = pasts[read]!;
+    let known = EMPTY;
+    clocks.visitLast(ofKey, { past, known }, (earlier) => {
+      known = pasts[earlier]!;
+      return true;
     });
-  };
-  if (!visitReads(sessions, causal.found.nodes, { budget, keep: false, visit })) {
-    return OUT_OF_BUDGET;
+
+    clocks.visitLast(ofKey, { past, known }, (earlier) => {
+      const write = sessions.writer[earlier]!;
+      if (writer === FROM_INITIAL) missed ??= { read, write };
+      else if (write !== writer) addEdge(edges, write, writer, read);
+    });
+    if (clocks.isExhausted) return OUT_OF_BUDGET;
   }
   return checkConstraints(sessions, "writes-follow-reads", { edges, missed });
 };
@@ -222,7 +237,7 @@ export const createCausalCycleViolation = (
 /** Describes a step by session order, or from a write to a read of it. */
 export const describeGivenStep = (sessions: Sessions, { from, to, by }: OrderStep): string =>
   by < 0
-    ? `client ${clientOf(sessions.op[from]!)} did ${eventReference(sessions, from)} before ${eventReference(sessions, to)}`
+    ? `client ${clientOf(sessions.operation(from))} did ${eventReference(sessions, from)} before ${eventReference(sessions, to)}`
     : `${describeNode(sessions, to)} returned the value of ${eventReference(sessions, from)}`;
 
 const undecidable = (monotonicReads: RuleFinding): RuleFinding => {
@@ -259,4 +274,4 @@ const checkConstraints = (
 
 /** Refers to a node by the event index of its invocation, such as `#12`. */
 export const eventReference = (sessions: Sessions, node: number): string =>
-  `#${sessions.op[node]?.invoked ?? "?"}`;
+  `#${sessions.invoked[node]}`;

@@ -19,13 +19,14 @@ import { checkCausalMemory, checkPram } from "./views.js";
 
 export interface SessionOptions {
   /**
-   * Maximum number of visited clock entries; beyond it the verdict is unknown. The default takes at
-   * most a minute.
+   * Maximum number of visited clock entries; beyond it the verdict is unknown. The default is a
+   * billion, plus ten thousand for each operation.
    */
   readonly stepsMax?: number;
 }
 
 const STEPS_MAX = 1e9;
+const OPERATION_STEPS = 1e4;
 
 /**
  * Checks one session guarantee, PRAM or a causal model.
@@ -45,9 +46,10 @@ const STEPS_MAX = 1e9;
 export const checkSession = (
   history: History,
   guarantee: SessionGuarantee,
-  { stepsMax = STEPS_MAX }: SessionOptions = {},
+  options: SessionOptions = {},
 ): CheckResult<SessionDetails> => {
   const sessions = groupBySession(history);
+  const { stepsMax = STEPS_MAX + OPERATION_STEPS * sessions.writer.length } = options;
   const budget: StepBudget = { steps: 0, stepsMax };
   const [thinAir] = sessions.unwritten;
   const found =

@@ -8,6 +8,8 @@
  */
 
 import { memoize } from "../base/memoize.js";
+import { Ints } from "../history/growable.js";
+import { groupRows, pickRows } from "../history/int-columns.js";
 import type { History, Operation } from "../history/operation.js";
 import { INITIAL_VALUE, NO_WRITER, NONE, programsOf, SEVERAL_WRITERS } from "./programs.js";
 
@@ -27,8 +29,10 @@ export interface Sessions {
   readonly key: Int32Array;
   /** Per node: the write that it read, or `FROM_INITIAL`, or `IS_WRITE` if the node is a write. */
   readonly writer: Int32Array;
-  /** Per node: its operation. */
-  readonly op: readonly Operation[];
+  /** Per node: the event index of its invocation. */
+  readonly invoked: Int32Array;
+  /** The operation of a node. */
+  readonly operation: (node: number) => Operation;
   readonly keys: number;
   readonly reads: number;
   readonly writes: number;
@@ -40,13 +44,14 @@ export interface Sessions {
 
 export const groupBySession = memoize((history: History): Sessions => {
   const { programs, leftOut } = programsOf(history);
-  const { operations, processes, source, to, required } = programs;
+  const { processes, source, to, ended, required } = programs;
   const start = new Int32Array(processes.length + 1);
 
-  // `at` is the index of the node's operation in the programs. For a read, `source` is the index of
-  // the operation that it read from, which `writeNode` later translates to a node.
-  const nodes: { readonly at: number; readonly source: number }[] = [];
-  const writeNode = new Int32Array(operations.length);
+  // `places` has the index of each node's operation in the programs. For a read, `sources` has the
+  // index of the operation that it read from, which `writeNode` later translates to a node.
+  const places = new Ints(source.length);
+  const sources = new Ints(source.length);
+  const writeNode = new Int32Array(source.length);
   const unwritten: Operation[] = [];
   let ambiguous = leftOut;
   let writes = 0;
@@ -54,68 +59,52 @@ export const groupBySession = memoize((history: History): Sessions => {
   for (const p of processes.keys()) {
     for (let at = programs.start[p]!; at < programs.start[p + 1]!; at++) {
       const from = source[at]!;
-      if (operations[at]!.type === "ok") {
+      if (ended[at] !== Number.POSITIVE_INFINITY) {
         if (from === SEVERAL_WRITERS) ambiguous++;
-        else if (from === NO_WRITER) unwritten.push(operations[at]!);
-        else if (from >= INITIAL_VALUE) nodes.push({ at, source: from });
+        else if (from === NO_WRITER) unwritten.push(programs.operation(at));
+        else if (from >= INITIAL_VALUE) {
+          places.push(at);
+          sources.push(from);
+        }
       }
       // A write of unknown outcome that was never read may not have happened, so it is left out.
       if (to[at] === NONE || required[at] === 0) continue;
-      writeNode[at] = nodes.length;
-      nodes.push({ at, source: IS_WRITE });
+      writeNode[at] = places.length;
+      places.push(at);
+      sources.push(IS_WRITE);
       writes++;
     }
-    start[p + 1] = nodes.length;
+    start[p + 1] = places.length;
   }
 
+  const at = places.view();
   return {
     processes,
     start,
-    session: Int32Array.from(nodes, ({ at }) => programs.program[at]!),
-    key: Int32Array.from(nodes, ({ at }) => programs.key[at]!),
-    writer: Int32Array.from(nodes, ({ source: from }) => (from < 0 ? from : writeNode[from]!)),
-    op: nodes.map(({ at }) => operations[at]!),
+    session: pickRows(programs.program, at),
+    key: pickRows(programs.key, at),
+    writer: sources.view().map((from) => (from < 0 ? from : writeNode[from]!)),
+    invoked: pickRows(programs.begun, at),
+    operation: (node) => programs.operation(at[node]!),
     keys: programs.keys,
-    reads: nodes.length - writes,
+    reads: at.length - writes,
     writes,
     ambiguous,
     unwritten: unwritten.sort((a, b) => a.invoked - b.invoked),
   };
 });
 
-/** Writes of one key that a session made or read, with the node at which it did. */
-export interface SessionWrites {
-  readonly session: number;
-  /** The nodes of the session that made or read the writes, in ascending order. */
-  readonly at: number[];
-  /** `write[i]` is the write that the node `at[i]` made or read. */
-  readonly write: number[];
-}
+/** Some of the nodes of a key, ascending. */
+export type NodesByKey = (key: number) => Int32Array;
 
-/**
- * Collects per key and session its own writes (`own`), or the writes that its reads returned
- * (`read`).
- */
-export const collectSessionWrites = (
-  sessions: Sessions,
-  kind: "own" | "read",
-): readonly (readonly SessionWrites[])[] => {
-  const byKey: SessionWrites[][] = Array.from({ length: sessions.keys }, () => []);
-  for (const [node, writer] of sessions.writer.entries()) {
-    const isCollected = kind === "own" ? writer === IS_WRITE : writer >= 0;
-    if (!isCollected) continue;
-    const write = kind === "own" ? node : writer;
-
-    // Nodes are numbered session by session, so only the last entry of a key can be this session's.
-    const entriesOfKey = byKey[sessions.key[node]!];
-    const session = sessions.session[node]!;
-    let entry = entriesOfKey?.at(-1);
-    if (entry?.session !== session) {
-      entry = { session, at: [], write: [] };
-      entriesOfKey?.push(entry);
-    }
-    entry.at.push(node);
-    entry.write.push(write);
-  }
-  return byKey;
+/** Groups the writes by key, or the reads that returned a write. */
+export const groupByKey = (
+  { key, keys, writer }: Sessions,
+  kind: "writes" | "reads",
+): NodesByKey => {
+  const isWanted = (node: number): boolean =>
+    kind === "writes" ? writer[node] === IS_WRITE : writer[node]! >= 0;
+  const wantedKeys = key.map((ofNode, node) => (isWanted(node) ? ofNode : -1));
+  const { start, rows } = groupRows(wantedKeys, keys);
+  return (ofKey) => rows.subarray(start[ofKey], start[ofKey + 1]);
 };

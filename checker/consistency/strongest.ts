@@ -2,8 +2,9 @@
  * Finds the strongest consistency models that a history satisfies, and the weakest ones that it
  * violates.
  *
- * Linearizability is checked first because it implies all other models. If it does not hold, the
- * weak models follow: a violated model rules out all stronger ones, which then need no check.
+ * Linearizability comes first because it implies all other models. If it does not hold, the expected
+ * models follow, and then the others from weak to strong: a violated model rules out all stronger
+ * ones, which then need no check.
  */
 
 import {
@@ -16,7 +17,7 @@ import {
 import { type History, listOperationsAt } from "../history/operation.js";
 import { columnsOf, FAIL, OK } from "../history/operation-columns.js";
 import { finishSentence } from "../sentence.js";
-import { type CheckResult, toValidity } from "../verdict.js";
+import { type CheckResult, toValidity, type Validity } from "../verdict.js";
 import { checkConsistency } from "./check.js";
 import {
   CONSISTENCY_NAMES,
@@ -51,6 +52,8 @@ const SHARES: { readonly [model in ConsistencyName]?: number } = {
 const DEFAULT_SHARE = 1 / 10;
 /** What the check of one model costs for each operation, before it searches. */
 const PASS_STEPS = 200;
+/** The budget of the models that an expectation needs grows by this much for each operation. */
+const NEEDED_STEPS = 100_000;
 
 /**
  * Finds the strongest consistency models that a history of registers has, and the weakest that it
@@ -60,24 +63,48 @@ const PASS_STEPS = 200;
 export const strongestConsistency = (
   history: History,
   options: StrongestOptions = {},
-): StrongestConsistency => {
-  const stepsMax = options.stepsMax ?? STEPS_MAX;
+): StrongestConsistency => decideModels(history, [], options);
+
+function decideModels(
+  history: History,
+  expected: readonly ConsistencyName[],
+  options: Omit<StrongestVerdictOptions, "expected">,
+): StrongestConsistency {
+  const { isInformational = false, expectedStepsMax, othersStepsMax } = options;
+  const stepsMax = othersStepsMax ?? options.stepsMax ?? STEPS_MAX;
   const found = new Map<ConsistencyName, ModelFinding>();
   const notApplicable = explainNotApplicable(history);
+  const { count } = columnsOf(history);
+  const statusOf = (model: ConsistencyName): Validity => found.get(model)?.status ?? "unknown";
 
-  let stepsLeft = options.isInformational === true ? stepsMax : Number.POSITIVE_INFINITY;
+  // A weaker model can refute an expectation or explain its violation, and a stronger one prove it.
+  const isNeeded = (model: ConsistencyName): boolean =>
+    expected.some(
+      (one) =>
+        (statusOf(one) !== "valid" && weakerThan(one).has(model)) ||
+        (statusOf(one) === "unknown" && (one === model || strongerThan(one).has(model))),
+    );
+
+  let stepsLeft =
+    isInformational || othersStepsMax !== undefined ? stepsMax : Number.POSITIVE_INFINITY;
   const checkModel = (model: ConsistencyName): ModelResult => {
+    const share = SHARES[model] ?? DEFAULT_SHARE;
     if (model === "linearizable" && options.linearizable !== undefined) return options.linearizable;
-    stepsLeft -= PASS_STEPS * columnsOf(history).count;
+    if (isNeeded(model)) {
+      const usual = Math.ceil(share * (options.stepsMax ?? STEPS_MAX + NEEDED_STEPS * count));
+      return checkConsistency(history, model, { stepsMax: expectedStepsMax ?? usual });
+    }
+
+    stepsLeft -= PASS_STEPS * count;
     if (stepsLeft <= 0) {
       return unknown(`Not checked in a history of this length; expect ${model} to decide it.`);
     }
-    return checkConsistency(history, model, {
-      stepsMax: Math.ceil(stepsMax * (SHARES[model] ?? DEFAULT_SHARE)),
-    });
+    return checkConsistency(history, model, { stepsMax: Math.ceil(stepsMax * share) });
   };
 
-  for (const model of ["linearizable" as const, ...CONSISTENCY_NAMES.toReversed()]) {
+  // Sequential consistency needs a search, so it waits for the weaker models even if it is expected.
+  const first = expected.filter((model) => model !== "sequential");
+  for (const model of ["linearizable" as const, ...first, ...CONSISTENCY_NAMES.toReversed()]) {
     if (found.has(model)) continue;
     const { status, because, witness } = notApplicable ?? checkModel(model);
     found.set(model, { model, status, because, witness, by: null });
@@ -85,7 +112,7 @@ export const strongestConsistency = (
 
     // A model that holds decides all weaker models, and a violated model decides all stronger ones.
     for (const other of status === "valid" ? weakerThan(model) : strongerThan(model)) {
-      if ((found.get(other)?.status ?? "unknown") !== "unknown") continue;
+      if (statusOf(other) !== "unknown") continue;
       found.set(other, { model: other, status, because, witness, by: model });
     }
   }
@@ -100,7 +127,7 @@ export const strongestConsistency = (
     unknown: modelsWhere(({ status }) => status === "unknown"),
     models,
   };
-};
+}
 
 const strongestOf = (names: readonly ConsistencyName[]): ConsistencyName[] =>
   names.filter((name) => ![...strongerThan(name)].some((other) => names.includes(other)));
@@ -135,6 +162,16 @@ export interface StrongestVerdictOptions extends StrongestOptions {
    * TypeError.
    */
   readonly expected?: readonly string[];
+  /**
+   * Step budget of each model that can decide an expectation. Default: a share of `stepsMax` if that
+   * is given, and otherwise a budget that grows with the history.
+   */
+  readonly expectedStepsMax?: number;
+  /**
+   * Step budget of all other models together. They are left undecided once the passes over the
+   * history exceed it. Default: as `stepsMax` and `isInformational` say.
+   */
+  readonly othersStepsMax?: number;
 }
 
 /**
@@ -148,12 +185,13 @@ export const checkStrongest = (
   history: History,
   { expected = ["linearizable"], ...options }: StrongestVerdictOptions = {},
 ): CheckResult<StrongestDetails> => {
-  const found = strongestConsistency(history, options);
-  const expectedModels = expected.map((name): ModelFinding => {
-    const model = parseConsistencyName(name);
-    if (model.kind === "problem") throw new TypeError(model.problem);
-    return found.models.find((finding) => finding.model === model.model)!;
+  const names = expected.map((name): ConsistencyName => {
+    const parsed = parseConsistencyName(name);
+    if (parsed.kind === "problem") throw new TypeError(parsed.problem);
+    return parsed.model;
   });
+  const found = decideModels(history, options.isInformational === true ? [] : names, options);
+  const expectedModels = names.map((name) => found.models.find(({ model }) => model === name)!);
 
   const broken = expectedModels.find(({ status }) => status === "invalid");
   const open = expectedModels.find(({ status }) => status === "unknown");

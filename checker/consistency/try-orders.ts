@@ -109,7 +109,7 @@ class OrderSearch {
     this.#edges = edges;
     this.#deviationMax = deviationMax;
 
-    const count = programs.operations.length;
+    const count = programs.count;
     const outgoing = groupRows(Int32Array.from(edges.from), count);
     this.#outgoingStart = outgoing.start;
     this.#outgoingEdges = outgoing.rows;

@@ -11,203 +11,123 @@
  * depends on the number of the viewer's operations.
  */
 
-import { addTo, countBelow } from "../base/lists.js";
-import { type StepBudget, spend } from "./finding.js";
-import { type Clock, forEachLastVisible } from "./past.js";
-import { FROM_INITIAL, type Sessions, type SessionWrites } from "./sessions.js";
+import { countBelow } from "../base/lists.js";
+import { type Clock, type Clocks, EMPTY } from "./clocks.js";
+import { FROM_INITIAL, IS_WRITE, type NodesByKey, type Sessions } from "./sessions.js";
 
 export type ViewAnswer = "holds" | "broken" | "budget";
 
-/**
- * Adds to a clock what precedes a node in the given order. For PRAM this is the node's session and
- * the write that the node read. For causal memory it is the node's causal past.
- */
-export type AddGivenOrder = (node: number, clock: Clock) => void;
-
 export interface ViewInput {
   readonly sessions: Sessions;
-  /** For each key, the writes of each session that writes the key. */
-  readonly streams: readonly (readonly SessionWrites[])[];
-  readonly given: AddGivenOrder;
-  readonly budget: StepBudget;
+  readonly writes: NodesByKey;
+  readonly clocks: Clocks;
+  /**
+   * What precedes a node in the given order. For PRAM this is the node's session and the write that
+   * the node read. For causal memory it is the node's causal past.
+   */
+  readonly given: (node: number) => Clock;
 }
 
 export const checkView = (input: ViewInput, viewer: number): ViewAnswer =>
-  new View(input, viewer).run();
-
-/** The rank of a node that has no clock of its own. */
-const NO_RANK = -1;
+  input.clocks.temporarily(() => new View(input, viewer).run());
 
 class View {
   readonly #input: ViewInput;
   readonly #viewer: number;
-  /** The number of sessions, which is the number of entries in a clock. */
-  readonly #width: number;
-  /** The nodes with their own clocks, sorted by invocation. A node's index here is its *rank*. */
-  readonly #nodes: readonly number[];
-  /** The same nodes by session, in ascending order. */
-  readonly #bySession = new Map<number, number[]>();
-  readonly #rank = new Map<number, number>();
+  /** The nodes with their own clocks, ascending. A node's index here is its *rank*. */
+  readonly #nodes: Int32Array;
   /** By rank: the past of the node, without itself. */
-  readonly #clocks: Int32Array;
-  /** By rank: how much of each session was already merged into the clock. */
-  readonly #mergedUntil: Int32Array;
-  /** By rank: the logical time at which the clock last grew. */
-  readonly #grownAt: Int32Array;
-  /** By rank: the logical time at which the clock was last completed. */
-  readonly #completedAt: Int32Array;
-  /** The logical time, which advances whenever a clock grows. */
-  #now = 1;
-  #broken = false;
+  readonly #pasts: Int32Array;
+  /** By rank: 1 if the past has more than the given order. */
+  readonly #hasGrown: Uint8Array;
+  /** Whether a past has grown in the current round. */
+  #isChanged = true;
 
   constructor(input: ViewInput, viewer: number) {
-    const { sessions } = input;
+    const { start, writer } = input.sessions;
     this.#input = input;
     this.#viewer = viewer;
-    this.#width = sessions.processes.length;
 
     const nodes = new Set<number>();
-    for (let node = sessions.start[viewer]!; node < sessions.start[viewer + 1]!; node++) {
+    for (let node = start[viewer]!; node < start[viewer + 1]!; node++) {
       nodes.add(node);
-      const writer = sessions.writer[node] ?? FROM_INITIAL;
-      if (writer >= 0) nodes.add(writer);
+      if (writer[node]! >= 0) nodes.add(writer[node]!);
     }
-    for (const node of [...nodes].sort((a, b) => a - b)) {
-      const session = sessions.session[node]!;
-      addTo(this.#bySession, session, node);
-    }
-
-    const invoked = (node: number): number => sessions.op[node]?.invoked ?? 0;
-    this.#nodes = [...nodes].sort((a, b) => invoked(a) - invoked(b) || a - b);
-    for (const [rank, node] of this.#nodes.entries()) this.#rank.set(node, rank);
-
-    this.#clocks = new Int32Array(this.#nodes.length * this.#width);
-    this.#mergedUntil = new Int32Array(this.#clocks.length);
-    this.#grownAt = new Int32Array(this.#nodes.length).fill(1);
-    this.#completedAt = new Int32Array(this.#nodes.length);
+    this.#nodes = Int32Array.from(nodes).sort();
+    this.#pasts = this.#nodes.map((node) => input.given(node));
+    this.#hasGrown = new Uint8Array(nodes.size);
   }
 
   run(): ViewAnswer {
-    const { sessions, given, budget } = this.#input;
-    if (!spend(budget, this.#clocks.length)) return "budget";
-    for (const [rank, node] of this.#nodes.entries()) {
-      const clock = this.#clockAt(rank);
-      clock.set(sessions.start.subarray(0, this.#width));
-      given(node, clock);
-    }
+    const { sessions, clocks } = this.#input;
+    const nodes = this.#nodes;
 
-    for (;;) {
-      const before = this.#now;
-      for (const [rank, node] of this.#nodes.entries()) {
-        if (!this.#completeClock(rank, node)) return "budget";
-        if (this.#broken || !this.#orderVisibleWrites(rank, node)) return "broken";
+    // In the order of time, most of what a past depends on is complete before it.
+    const invoked = nodes.map((node) => sessions.invoked[node]!);
+    const ranks = Array.from(nodes.keys()).sort((a, b) => invoked[a]! - invoked[b]! || a - b);
+
+    while (this.#isChanged) {
+      this.#isChanged = false;
+      for (const rank of ranks) {
+        this.#completePast(rank);
+        const precedesItself = clocks.contains(this.#pasts[rank]!, nodes[rank]!);
+        if (precedesItself || !this.#orderVisibleWrites(rank)) return "broken";
+        if (clocks.isExhausted) return "budget";
       }
-      if (this.#now === before) return "holds";
     }
+    return "holds";
   }
 
-  #clockAt(rank: number): Clock {
-    return this.#clocks.subarray(rank * this.#width, (rank + 1) * this.#width);
+  /** Adds the pasts of the preceding nodes to that of a node. */
+  #completePast(rank: number): void {
+    const { sessions, clocks } = this.#input;
+    const nodes = this.#nodes;
+
+    // The past of the previous node in the session is completed too, so only the rest needs a look.
+    const hasPrevious =
+      rank > 0 && sessions.session[nodes[rank - 1]!] === sessions.session[nodes[rank]!];
+    const known = hasPrevious ? this.#pasts[rank - 1]! : EMPTY;
+    this.#extend(rank, known);
+
+    clocks.visitLast(nodes, { past: this.#pasts[rank]!, known }, (node) => {
+      // Whoever follows a node has what the given order puts before it already. Under PRAM that
+      // does not hold for a read, but a past never ends with a read of another session.
+      const other = countBelow(nodes, node);
+      if (this.#hasGrown[other] === 1) this.#extend(rank, this.#pasts[other]!);
+    });
   }
 
-  /**
-   * Merges the clocks of the preceding nodes into a node's clock. Returns false if the budget is
-   * exhausted.
-   */
-  #completeClock(rank: number, node: number): boolean {
-    const { sessions, budget } = this.#input;
-    const clock = this.#clockAt(rank);
-    const ownSession = sessions.session[node]!;
-    const offset = rank * this.#width;
-    const completedAt = this.#completedAt[rank]!;
-    let steps = this.#bySession.size;
-    let grown = false;
+  #extend(rank: number, more: Clock): void {
+    const { clocks } = this.#input;
+    if (clocks.covers(this.#pasts[rank]!, more)) return;
 
-    // The node's own session comes first, because the clock of the previous node in that session
-    // already contains most of the other clocks.
-    const [previous, previousOffset] = this.#lastBefore(ownSession, node);
-    if (previous !== NO_RANK && this.#grownAt[previous]! > completedAt) {
-      steps += this.#width;
-      grown = joinInto(clock, this.#clocks, previousOffset);
-    }
-
-    for (const session of this.#bySession.keys()) {
-      const bound = clock[session]!;
-      if (session === ownSession || bound === sessions.start[session]) continue;
-      const [other, otherOffset] = this.#lastBefore(session, bound);
-      if (other === NO_RANK) continue;
-
-      // The other clock may have been merged before, into this clock or into the previous node's.
-      // It must be merged again only if it has grown since then. Time 0 means never.
-      const mergedHereAt = this.#mergedUntil[offset + session] === bound ? completedAt : 0;
-      const previousHasMerged =
-        previous !== NO_RANK && this.#mergedUntil[previousOffset + session] === bound;
-      const mergedByPreviousAt = previousHasMerged ? this.#completedAt[previous]! : 0;
-      this.#mergedUntil[offset + session] = bound;
-      if (this.#grownAt[other]! <= Math.max(mergedHereAt, mergedByPreviousAt)) continue;
-
-      steps += this.#width;
-      if (joinInto(clock, this.#clocks, otherOffset)) grown = true;
-    }
-
-    this.#completedAt[rank] = this.#now;
-    if (grown) this.#markGrown(rank);
-    const precedesItself = clock[ownSession]! > node;
-    if (precedesItself) this.#broken = true;
-    return spend(budget, steps);
-  }
-
-  /**
-   * Finds the last node with a clock before `bound` in a session. Returns its rank, or `NO_RANK` if
-   * there is no such node, and the offset of its clock in `#clocks`.
-   */
-  #lastBefore(session: number, bound: number): readonly [number, number] {
-    const nodes = this.#bySession.get(session) ?? [];
-    const last = nodes[countBelow(nodes, bound) - 1];
-    const rank = last === undefined ? NO_RANK : this.#rank.get(last)!;
-    return [rank, rank * this.#width];
-  }
-
-  #markGrown(rank: number): void {
-    this.#grownAt[rank] = ++this.#now;
+    this.#pasts[rank] = clocks.merge(this.#pasts[rank]!, more);
+    this.#hasGrown[rank] = 1;
+    this.#isChanged = true;
   }
 
   /**
    * Makes the other writes to the key that precede a read also precede the write that it returned.
    * Returns false if this is impossible.
    */
-  #orderVisibleWrites(rank: number, read: number): boolean {
-    const { sessions, streams, given } = this.#input;
+  #orderVisibleWrites(rank: number): boolean {
+    const { sessions, writes, clocks, given } = this.#input;
+    const read = this.#nodes[rank]!;
     const writer = sessions.writer[read]!;
-    if (sessions.session[read] !== this.#viewer || writer < FROM_INITIAL) return true;
+    if (sessions.session[read] !== this.#viewer || writer === IS_WRITE) return true;
 
-    const target = this.#rank.get(writer) ?? NO_RANK;
-    const clock = this.#clockAt(target);
-    let isPossible = true;
-    forEachLastVisible(streams[sessions.key[read]!] ?? [], this.#clockAt(rank), (write) => {
-      if (write === writer) return;
-      const session = sessions.session[write]!;
+    const ofKey = writes(sessions.key[read]!);
+    const past = this.#pasts[rank]!;
+    // No write can precede the initial value.
+    if (writer === FROM_INITIAL) {
+      return !clocks.visitLast(ofKey, { past, known: EMPTY }, () => true);
+    }
 
-      // No write can precede the initial value, or an earlier write of its own session.
-      const followsWriter = session === sessions.session[writer] && write > writer;
-      if (writer === FROM_INITIAL || followsWriter) isPossible = false;
-      if (!isPossible || clock[session]! > write) return;
-      given(write, clock);
-      clock[session] = Math.max(clock[session]!, write + 1);
-      this.#markGrown(target);
+    const target = countBelow(this.#nodes, writer);
+    clocks.visitLast(ofKey, { past, known: this.#pasts[target]! }, (write) => {
+      if (write === writer || clocks.contains(this.#pasts[target]!, write)) return;
+      this.#extend(target, clocks.including(given(write), write));
     });
-    return isPossible;
+    return true;
   }
 }
-
-/** Merges the clock at `offset` in `clocks` into `clock`. Returns whether `clock` grew. */
-const joinInto = (clock: Clock, clocks: Int32Array, offset: number): boolean => {
-  let grown = false;
-  for (let s = 0; s < clock.length; s++) {
-    const theirs = clocks[offset + s]!;
-    if (theirs <= clock[s]!) continue;
-    clock[s] = theirs;
-    grown = true;
-  }
-  return grown;
-};

@@ -10,8 +10,9 @@
  * patterns CyclicHB and WriteHBInitRead; PRAM by the same argument.)
  */
 
-import { addTo } from "../base/lists.js";
+import { groupRows } from "../history/int-columns.js";
 import { clientOf } from "../history/operation.js";
+import { type Clock, Clocks, EMPTY } from "./clocks.js";
 import { addEdge, BY_SESSION, type EdgeList, sortTopologically } from "./cycle.js";
 import {
   createCycleViolation,
@@ -22,170 +23,124 @@ import {
   OUT_OF_BUDGET,
   type RuleFinding,
   type StepBudget,
-  spend,
 } from "./finding.js";
-import {
-  buildSessionAndReadEdges,
-  type Clock,
-  computeCausalOrder,
-  forEachLastVisible,
-  mergeClock,
-} from "./past.js";
+import { buildSessionAndReadEdges, computeCausalOrder, computePasts } from "./past.js";
 import {
   createCausalCycleViolation,
   describeGivenStep,
   eventReference,
 } from "./session-guarantees.js";
-import {
-  collectSessionWrites,
-  FROM_INITIAL,
-  IS_WRITE,
-  type Sessions,
-  type SessionWrites,
-} from "./sessions.js";
-import { type AddGivenOrder, checkView } from "./view.js";
+import { FROM_INITIAL, groupByKey, IS_WRITE, type Sessions } from "./sessions.js";
+import { checkView, type ViewInput } from "./view.js";
 
-export const checkPram = (sessions: Sessions, budget: StepBudget): RuleFinding => {
-  // A node follows the earlier nodes of its session, and a read follows the write that it returned.
-  const given = (node: number, clock: Clock): void => {
-    const writer = sessions.writer[node] ?? FROM_INITIAL;
-    include(clock, sessions.session[node]!, node);
-    if (writer >= 0) include(clock, sessions.session[writer]!, writer + 1);
-  };
-  return checkEachView(sessions, { given, budget }, (viewer) =>
+export const checkPram = (sessions: Sessions, budget: StepBudget): RuleFinding =>
+  checkEachView(createPramInput(sessions, budget), (viewer) =>
     buildSessionAndReadEdges(sessions, (node) => sessions.session[node] === viewer),
   );
-};
+
+/** A node follows the earlier nodes of its session, and a read follows the write that it returned. */
+export function createPramInput(sessions: Sessions, budget: StepBudget): ViewInput {
+  const clocks = new Clocks(sessions, budget);
+  const given = (node: number): Clock => {
+    const writer = sessions.writer[node]!;
+    const past = writer < 0 ? EMPTY : clocks.including(EMPTY, writer);
+    return isFirst(sessions, node) ? past : clocks.including(past, node - 1);
+  };
+  return { sessions, writes: groupByKey(sessions, "writes"), clocks, given };
+}
 
 export const checkCausalMemory = (sessions: Sessions, budget: StepBudget): RuleFinding => {
   const { edges, found } = computeCausalOrder(sessions);
   if (found.kind === "cycle") return createCausalCycleViolation(sessions, edges, found.edges);
 
-  const width = sessions.processes.length;
-  if (sessions.writer.length * width > CLOCK_ENTRIES_MAX) return OUT_OF_BUDGET;
-  if (!spend(budget, sessions.writer.length * width)) return OUT_OF_BUDGET;
+  const clocks = new Clocks(sessions, budget);
+  const pasts = computePasts(sessions, found.nodes, clocks);
+  if (pasts === null) return OUT_OF_BUDGET;
 
-  // Compute the causal past of every node, without the node itself, in topological order.
-  const pasts = new Int32Array(sessions.writer.length * width);
-  const pastOf = (node: number): Clock => pasts.subarray(node * width, (node + 1) * width);
-  // For each session, a clock names the first node that is not in the past. So the clock that names
-  // the start of every session is empty.
-  const emptyPast = sessions.start.subarray(0, width);
-  for (const node of found.nodes) {
-    const past = pastOf(node);
-    const session = sessions.session[node]!;
-    const writer = sessions.writer[node] ?? FROM_INITIAL;
-    past.set(node === sessions.start[session] ? emptyPast : pastOf(node - 1));
-    include(past, session, node);
-    if (writer < 0) continue;
-    mergeClock(past, pastOf(writer));
-    include(past, sessions.session[writer]!, writer + 1);
-  }
-
-  const given = (node: number, clock: Clock): void => mergeClock(clock, pastOf(node));
-  return checkEachView(sessions, { given, budget }, () => ({
-    from: [...edges.from],
-    to: [...edges.to],
-    by: [...edges.by],
-  }));
+  // The clock of a write has the write itself, which the given order must leave out.
+  const given = (node: number): Clock => {
+    if (sessions.writer[node] !== IS_WRITE) return pasts[node]!;
+    return isFirst(sessions, node) ? EMPTY : pasts[node - 1]!;
+  };
+  const writes = groupByKey(sessions, "writes");
+  return checkEachView({ sessions, writes, clocks, given }, () => edges);
 };
 
-/** Extends a clock so that it contains the nodes of `session` before `until`. */
-const include = (clock: Clock, session: number, until: number): void => {
-  if (clock[session]! < until) clock[session] = until;
-};
+const isFirst = ({ start, session }: Sessions, node: number): boolean =>
+  node === start[session[node]!];
 
 /** Checks the view of every process. Repeats a failed check with edges, to find the reason. */
-const checkEachView = (
-  sessions: Sessions,
-  { given, budget }: { readonly given: AddGivenOrder; readonly budget: StepBudget },
-  edgesOf: (viewer: number) => EdgeList,
-): RuleFinding => {
-  const streams = collectSessionWrites(sessions, "own");
-  for (let viewer = 0; viewer < sessions.processes.length; viewer++) {
-    const first = sessions.start[viewer]!;
-    const end = sessions.start[viewer + 1]!;
-    const hasReads = sessions.writer.subarray(first, end).some((writer) => writer !== IS_WRITE);
-    if (!hasReads) continue;
+const checkEachView = (input: ViewInput, edgesOf: (viewer: number) => EdgeList): RuleFinding => {
+  const { start, processes, writer } = input.sessions;
+  for (let viewer = 0; viewer < processes.length; viewer++) {
+    const sources = writer.subarray(start[viewer], start[viewer + 1]);
+    if (sources.every((source) => source === IS_WRITE)) continue;
 
-    const answer = checkView({ sessions, streams, given, budget }, viewer);
+    const answer = checkView(input, viewer);
     if (answer === "budget") return OUT_OF_BUDGET;
-    if (answer === "broken") {
-      return saturateView(sessions, { viewer, edges: edgesOf(viewer), streams, budget });
-    }
+    if (answer === "broken") return saturateView(input, viewer, edgesOf(viewer));
   }
   return HOLDS;
 };
 
-export interface ViewEdges {
-  readonly viewer: number;
-  readonly edges: EdgeList;
-  /** For each key, the writes that each session made to it. */
-  readonly streams: readonly (readonly SessionWrites[])[];
-  readonly budget: StepBudget;
-}
-
-/** Like `checkView`, but with explicit edges: slower, and able to explain a violation. */
+/**
+ * Like `checkView`, but with explicit edges, which it adds to the given ones: slower, and able to
+ * explain a violation.
+ */
 export const saturateView = (
-  sessions: Sessions,
-  { viewer, edges, streams, budget }: ViewEdges,
+  { sessions, writes, clocks }: Omit<ViewInput, "given">,
+  viewer: number,
+  edges: EdgeList,
 ): RuleFinding => {
-  const count = sessions.writer.length;
-  const width = sessions.processes.length;
-  if (count * width > CLOCK_ENTRIES_MAX) return OUT_OF_BUDGET;
+  // Each other write that a read sees must precede the write that the read returned. Returns null
+  // if that has added edges.
+  const addEdges = (topological: Int32Array): RuleFinding | null => {
+    const pasts = followEdges(sessions, { edges, topological }, clocks);
+    if (pasts === null) return OUT_OF_BUDGET;
 
-  const clocks = new Int32Array(count * width);
-  const clockOf = (node: number): Clock => clocks.subarray(node * width, (node + 1) * width);
-  for (;;) {
-    const found = sortTopologically(count, edges);
-    if (found.kind === "cycle") {
-      return circularView(sessions, edges, { viewer, cycle: found.edges });
-    }
-    if (!spend(budget, (count + edges.from.length) * width)) return OUT_OF_BUDGET;
-    fillClocks(sessions, edges, found.nodes, clockOf);
-
-    // Each other write that a read sees must precede the write that the read returned. An edge is
-    // added only if the clock of the returned write does not show this yet.
     const edgesBefore = edges.from.length;
-    let missedWrite: { readonly read: number; readonly write: number } | null = null;
+    let finding = HOLDS;
     for (let read = sessions.start[viewer]!; read < sessions.start[viewer + 1]!; read++) {
       const writer = sessions.writer[read]!;
       if (writer === IS_WRITE) continue;
-      forEachLastVisible(streams[sessions.key[read]!] ?? [], clockOf(read), (write) => {
-        if (write === writer) return;
-        if (writer === FROM_INITIAL) missedWrite ??= { read, write };
-        else if (clockOf(writer)[sessions.session[write]!]! <= write) {
-          addEdge(edges, write, writer, read);
-        }
+
+      const known = writer === FROM_INITIAL ? EMPTY : pasts[writer]!;
+      clocks.visitLast(writes(sessions.key[read]!), { past: pasts[read]!, known }, (write) => {
+        if (writer === FROM_INITIAL) finding = initialInView(sessions, { read, write });
+        else addEdge(edges, write, writer, read);
       });
+      if (finding !== HOLDS) return finding;
     }
-    if (missedWrite !== null) return initialInView(sessions, missedWrite);
-    if (edges.from.length === edgesBefore) return HOLDS;
+    return edges.from.length === edgesBefore ? HOLDS : null;
+  };
+
+  for (;;) {
+    const found = sortTopologically(sessions.writer.length, edges);
+    if (found.kind === "cycle") {
+      return circularView(sessions, edges, { viewer, cycle: found.edges });
+    }
+    const finding = clocks.temporarily(() => addEdges(found.nodes));
+    if (finding !== null) return finding;
   }
 };
 
-/** This many entries take 400 MB. */
-const CLOCK_ENTRIES_MAX = 1e8;
-
-/** Sets the clock of each node to its past, including itself. */
-const fillClocks = (
-  sessions: Sessions,
-  edges: EdgeList,
-  topological: Int32Array,
-  clockOf: (node: number) => Clock,
-): void => {
-  const outgoing = new Map<number, number[]>();
-  for (const [edge, from] of edges.from.entries()) {
-    const to = edges.to[edge]!;
-    addTo(outgoing, from, to);
-  }
-  for (const node of topological) clockOf(node).fill(0);
+/** The writes that each node follows, or is. Returns null if the budget is exhausted. */
+const followEdges = (
+  { writer }: Sessions,
+  { edges, topological }: { readonly edges: EdgeList; readonly topological: Int32Array },
+  clocks: Clocks,
+): Int32Array | null => {
+  const incoming = groupRows(Int32Array.from(edges.to), writer.length);
+  const pasts = new Int32Array(writer.length);
   for (const node of topological) {
-    const clock = clockOf(node);
-    const session = sessions.session[node]!;
-    clock[session] = Math.max(clock[session]!, node + 1);
-    for (const to of outgoing.get(node) ?? []) mergeClock(clockOf(to), clock);
+    let past = EMPTY;
+    for (let i = incoming.start[node]!; i < incoming.start[node + 1]!; i++) {
+      past = clocks.merge(past, pasts[edges.from[incoming.rows[i]!]!]!);
+    }
+    pasts[node] = writer[node] === IS_WRITE ? clocks.including(past, node) : past;
+    if (clocks.isExhausted) return null;
   }
+  return pasts;
 };
 
 const initialInView = (
@@ -206,7 +161,7 @@ const circularView = (
 ): RuleFinding =>
   createCycleViolation(
     sessions,
-    `no order of the writes explains the reads of client ${clientOf(sessions.op[sessions.start[viewer]!]!)}`,
+    `no order of the writes explains the reads of client ${clientOf(sessions.operation(sessions.start[viewer]!))}`,
     listCycleSteps(sessions, edges, cycle),
     (step) => {
       const { from, to, by } = step;

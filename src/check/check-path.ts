@@ -15,7 +15,12 @@ import { translateWorkloadName } from "../../checker/history/jepsen.js";
 import type { History } from "../../checker/history/operation.js";
 import { columnsOf } from "../../checker/history/operation-columns.js";
 import { FORMATS, type ReadHistory, type ReadOptions } from "../../checker/history/reader.js";
-import { CHECK_NAMES, judgeHistory, type RunVerdict } from "../../checker/judge.js";
+import {
+  CHECK_NAMES,
+  judgeHistory,
+  limitLinearizable,
+  type RunVerdict,
+} from "../../checker/judge.js";
 import type { CheckResult } from "../../checker/verdict.js";
 import type { BankOptions } from "../../checker/workload/bank.js";
 import { chooseWorkload } from "../../checker/workload/detect.js";
@@ -172,8 +177,14 @@ async function checkRead(
 
   const expectedChecks =
     expected ?? (run?.workload.check === null ? undefined : run?.expectedChecks);
+  const stepsMax = limitLinearizable(selected, {
+    stepsMax: search.stepsMax,
+    isRun: run !== null,
+    expectedChecks: expectedChecks ?? ["linearizable"],
+    consistency: consistency ?? undefined,
+  });
   const decided: { readonly [checker in CheckerName]?: CheckResult } =
-    workload === null ? { linearizable: checkLinearizable(selected, search) } : {};
+    workload === null ? { linearizable: checkLinearizable(selected, { ...search, stepsMax }) } : {};
   const ofRun: CheckOptions =
     run === null
       ? {}
@@ -185,7 +196,6 @@ async function checkRead(
           unpromised: expected === null ? run.unpromised : undefined,
           availability: run.database.availability,
         };
-  const registerCheckers = isBrief(flags) ? IN_SUMMARY : undefined;
   const keepsCheckers = run !== null && expected === null && flags.model === undefined;
   const recordedCheckers = keepsCheckers ? listRecordedCheckers(run) : [];
 
@@ -201,7 +211,7 @@ async function checkRead(
     ...(flags.allowUntested === true ? { allowUntested: true } : {}),
     ...(options.availability === undefined ? {} : { availability: options.availability }),
     // The other checkers assume registers.
-    informational: typeof search.model === "object" ? [] : registerCheckers,
+    informational: typeof search.model === "object" ? [] : listShown(flags),
     // The summary shows statistics only for a run.
     statistics: run !== null || flags.verbose === true || flags.json === true,
   });
@@ -242,6 +252,13 @@ const IN_SUMMARY: readonly CheckerName[] = [
   ...CHECK_NAMES.filter((name) => name !== "consistency"),
   "statistics",
 ];
+
+/** The checkers that run for information. The default is that of the library. */
+function listShown(flags: CheckFlags): readonly CheckerName[] | undefined {
+  if (isBrief(flags)) return IN_SUMMARY;
+  const showsModels = flags.verbose === true || flags.html !== undefined;
+  return showsModels ? [...IN_SUMMARY, "consistency", "tested"] : undefined;
+}
 
 /** Says what is assumed about the accounts. */
 function describeBank({ accounts, total, negative }: BankOptions): string {

@@ -17,7 +17,7 @@ import { createLimitChecker } from "./limits.js";
 
 export interface CheckOptions {
   readonly allowUntested: boolean;
-  /** Budget of the linearizability search, in steps. */
+  /** Budget of each search, in steps. */
   readonly stepsMax?: number;
   /** Checkers to run in addition to those that decide the expectations. Default: all that apply. */
   readonly informational?: readonly CheckerName[];

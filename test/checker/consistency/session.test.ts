@@ -5,9 +5,9 @@ import {
   SESSION_GUARANTEES,
   type SessionGuarantee,
 } from "../../../checker/consistency/session-details.js";
-import { collectSessionWrites, groupBySession } from "../../../checker/consistency/sessions.js";
+import { groupBySession } from "../../../checker/consistency/sessions.js";
 import { checkView } from "../../../checker/consistency/view.js";
-import { saturateView } from "../../../checker/consistency/views.js";
+import { createPramInput, saturateView } from "../../../checker/consistency/views.js";
 import { between, type Draw, drawn, forAll, oneOf } from "../../support/drawn.js";
 import { rounds } from "../../support/rounds.js";
 import { cas, history, type Line, r, w } from "../staleness/histories.js";
@@ -286,22 +286,11 @@ test("checking a view with clocks gives the same result as with edges, on longer
   });
   forAll(histories, rounds(400), (random) => {
     const found = groupBySession(random);
-    const streams = collectSessionWrites(found, "own");
+    const input = createPramInput(found, { steps: 0, stepsMax: 1e8 });
     for (const viewer of found.processes.keys()) {
       const edges = buildSessionAndReadEdges(found, (node) => found.session[node] === viewer);
-      const given = (node: number, clock: Int32Array): void => {
-        const include = (at: number): void => {
-          const session = found.session[at]!;
-          clock[session] = Math.max(clock[session]!, at + 1);
-        };
-        if (found.session[node - 1] === found.session[node]) include(node - 1);
-        if (found.writer[node]! >= 0) include(found.writer[node]!);
-      };
-      const budget = { steps: 0, stepsMax: 1e8 };
-      const slow = saturateView(found, { viewer, edges, streams, budget }).kind as
-        | "holds"
-        | "broken";
-      expect(checkView({ sessions: found, streams, given, budget }, viewer)).toBe(slow);
+      const slow = saturateView(input, viewer, edges).kind as "holds" | "broken";
+      expect(checkView(input, viewer)).toBe(slow);
       tally[slow]++;
     }
   });
@@ -321,13 +310,8 @@ test("checking causal memory with clocks gives the same result as with edges, on
     if (causal.kind === "cycle" || found.reads === 0) return;
     const slow = [...found.processes.keys()].every((viewer) => {
       const own = { from: [...edges.from], to: [...edges.to], by: [...edges.by] };
-      const view = {
-        viewer,
-        edges: own,
-        streams: collectSessionWrites(found, "own"),
-        budget: { steps: 0, stepsMax: 1e8 },
-      };
-      return saturateView(found, view).kind === "holds";
+      const input = createPramInput(found, { steps: 0, stepsMax: 1e8 });
+      return saturateView(input, viewer, own).kind === "holds";
     });
     const { status } = checkSession(random, "causal-memory");
     tally[status]++;
@@ -336,3 +320,36 @@ test("checking causal memory with clocks gives the same result as with edges, on
   console.log(tally);
   expect(Math.min(tally.valid, tally.invalid)).toBeGreaterThan(rounds(50));
 });
+
+test.each(SESSION_GUARANTEES)(
+  "%s: sessions that have nothing to do with the others change no verdict",
+  (name: SessionGuarantee) => {
+    const tally = { valid: 0, invalid: 0, unknown: 0 };
+    const cases = drawn((draw, shorten) => {
+      const shape = { operations: shorten(between(draw, 8, 40)), processes: 6, keys: 2 };
+      return { random: randomSessions(draw, shape, 0.9), gap: between(draw, 1, 60) };
+    });
+    forAll(cases, rounds(400), ({ random, gap }) => {
+      // The strangers come between the sessions, and so move those to other branches of the clocks.
+      const seen = new Set<number>();
+      let index = 0;
+      const lines = random.operations.flatMap((op): Line[] => {
+        const strangers = Array.from({ length: seen.has(op.process) ? 0 : gap }, (): Line => {
+          const from = index++;
+          return { process: 1000 + from, key: "z", from, to: index++, f: "write", value: from };
+        });
+        seen.add(op.process);
+        const { process, key, f, type } = op;
+        const value = f === "read" ? op.result : op.value;
+        const from = index++;
+        const to = type === "ok" ? index++ : null;
+        return [...strangers, { process, key, f, value, from, to }];
+      });
+
+      const { status } = checkSession(random, name);
+      tally[status]++;
+      expect(checkSession(history(lines), name).status).toBe(status);
+    });
+    expect(Math.min(tally.valid, tally.invalid + tally.unknown)).toBeGreaterThan(rounds(5));
+  },
+);
