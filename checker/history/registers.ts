@@ -8,6 +8,7 @@
 import { memoize } from "../base/memoize.js";
 import { accessesByKey, INITIAL_ID, type KeyAccesses, NONE } from "./accesses.js";
 import type { Json } from "./event.js";
+import { pickRows } from "./int-columns.js";
 import type { History, Operation } from "./operation.js";
 import { columnsOf, type OperationColumns } from "./operation-columns.js";
 
@@ -49,21 +50,21 @@ export interface Register {
 }
 
 /** Registers in order of the first operation on their key. */
-export const registersOf = memoize((history: History): readonly Register[] => {
+export const registersOf = memoize((history: History): readonly Register[] => [
+  ...createRegisters(history),
+]);
+
+/** Like `registersOf`, but one at a time, so that those of many keys need not all be kept. */
+export function* createRegisters(history: History): Generator<Register> {
   const columns = columnsOf(history);
   const keys = accessesByKey(columns);
   // An operation without a key may have written any key.
   const hasKeylessUpdate = keys.some(({ key, foreign }) => key === null && foreign.length > 0);
-  return keys.map(
-    (accesses) =>
-      new ColumnRegister(
-        history,
-        columns,
-        accesses,
-        hasKeylessUpdate || accesses.foreign.length > 0,
-      ),
-  );
-});
+  for (const accesses of keys) {
+    const isForeign = hasKeylessUpdate || accesses.foreign.length > 0;
+    yield new ColumnRegister(history, columns, accesses, isForeign);
+  }
+}
 
 class ColumnRegister implements Register {
   readonly key: string | null;
@@ -97,9 +98,9 @@ class ColumnRegister implements Register {
     // A cas with an unknown outcome has no result.
     const reads = positionsOf(from, (i) => from[i] !== NONE && end[i] !== Number.POSITIVE_INFINITY);
     this.writeSpans = spansAt(accesses, writes);
-    this.written = writes.map((i) => to[i]!);
+    this.written = pickRows(to, writes, writes);
     this.readSpans = spansAt(accesses, reads);
-    this.returned = reads.map((i) => from[i]!);
+    this.returned = pickRows(from, reads, reads);
 
     const { siblings, codes } = siblingsOf(columns, this.readSpans.rows, accesses.codes);
     this.siblings = siblings;
@@ -131,10 +132,13 @@ class ColumnRegister implements Register {
 }
 
 function positionsOf(column: Int32Array, isWanted: (i: number) => boolean): Int32Array {
-  const positions = new Int32Array(column.length);
   let count = 0;
-  for (let i = 0; i < column.length; i++) if (isWanted(i)) positions[count++] = i;
-  return positions.subarray(0, count);
+  for (let i = 0; i < column.length; i++) if (isWanted(i)) count++;
+
+  // A view of a short array would be slow, because it moves the array out of the heap.
+  const positions = new Int32Array(count);
+  for (let i = 0, at = 0; at < count; i++) if (isWanted(i)) positions[at++] = i;
+  return positions;
 }
 
 const spansAt = ({ rows, start, end }: KeyAccesses, positions: Int32Array): Spans => {

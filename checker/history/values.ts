@@ -86,6 +86,8 @@ export class Values {
   readonly #structures = new Slots(this.#hash);
   /** A reusable buffer for `#ofJson`. */
   readonly #encoded = new Bytes();
+  /** The codes of the names in maps. Most maps have the same few. */
+  readonly #names = new Map<string, number>();
   /** The cache of `value`, by entry. */
   readonly #decoded: (Json | undefined)[] = [];
 
@@ -159,14 +161,23 @@ export class Values {
     return this.#ofMembers(LIST, codes, start, end);
   }
 
+  /** The code of the map with these members, whose order it changes. */
   ofMap(members: [name: string, code: number][]): number {
-    const codes = members
-      .toSorted(([a], [b]) => {
-        if (a < b) return -1;
-        return a > b ? 1 : 0;
-      })
-      .flatMap(([name, code]) => [this.code(name), code]);
+    const isSorted = members.every(([name], i) => i === 0 || members[i - 1]![0] < name);
+    if (!isSorted) members.sort((a, b) => (a[0] < b[0] ? -1 : 1));
+
+    const codes: number[] = [];
+    for (const member of members) codes.push(this.#ofName(member[0]), member[1]);
     return this.#ofMembers(MAP, codes, 0, codes.length);
+  }
+
+  #ofName(name: string): number {
+    let code = this.#names.get(name);
+    if (code === undefined) {
+      code = this.code(name);
+      this.#names.set(name, code);
+    }
+    return code;
   }
 
   /** Number of members of a list; -1 for other values. */
@@ -204,6 +215,8 @@ export class Values {
   value(code: number): Json {
     if (code >= 0) return code;
     const entry = -1 - code;
+    // An array with large holes would become a slow dictionary.
+    while (this.#decoded.length <= entry) this.#decoded.push(undefined);
     const known = this.#decoded[entry];
     if (known !== undefined) return known;
     const decoded = this.#decode(entry);
@@ -240,14 +253,23 @@ export class Values {
       return JSON.parse(decodeUtf8(this.#text.buffer, start, start + length)) as Json;
     }
 
-    const members = this.#members.buffer.subarray(start, start + length);
-    if (kind === LIST) return Array.from(members, (code) => this.value(code));
-    const entries: [string, Json][] = [];
-    for (let i = 0; i < length; i += 2) {
-      entries.push([this.text(members[i]!), this.value(members[i + 1]!)]);
+    const members = this.#members.buffer;
+    if (kind === LIST) {
+      // oxlint-disable-next-line unicorn/no-new-array -- `push` would reserve room for 17 members
+      const list = new Array<Json>(length);
+      for (let i = 0; i < length; i++) list[i] = this.value(members[start + i]!);
+      return list;
     }
-    // An assignment would not create a member named __proto__.
-    return Object.fromEntries(entries);
+
+    let map: { [name: string]: Json } = {};
+    for (let at = start; at < start + length; at += 2) {
+      const name = this.text(members[at]!);
+      const value = this.value(members[at + 1]!);
+      // An assignment would not create a member named __proto__.
+      if (name === "__proto__") map = { ...map, [name]: value };
+      else map[name] = value;
+    }
+    return map;
   }
 
   #ofNumber(value: number): number {
