@@ -2,7 +2,7 @@
 
 /** An ascending copy. Float64Array sorts millions of numbers several times faster than an array. */
 export const sortNumbers = (values: Iterable<number>): Float64Array =>
-  Float64Array.from(values).sort();
+  new Float64Array(values).sort();
 
 /**
  * Nearest rank: the smallest value that is at least as large as the share `q` (0..1) of all values.

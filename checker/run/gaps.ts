@@ -3,6 +3,7 @@
  * node served. Both are evidence for the waits of `waits.ts`.
  */
 
+import { once } from "es-toolkit";
 import { addTo, countAtMost } from "../base/lists.js";
 import { sortNumbers } from "../quantile.js";
 import { ABORTED, REJECTED, SERVED } from "./latency.js";
@@ -24,38 +25,47 @@ export interface Gap extends TimeRange {
  *
  * `rows` must be in order of invocation. `isOwn` is false for an operation that is not measured
  * itself, and is among the rows only because it kept measured operations from being sent.
+ * Nearly every success ends a gap, so `isWanted` can choose the few that are kept. It is called with
+ * each of them in order.
  */
 export function findGaps(
   samples: Samples,
   rows: readonly number[],
   isOwn: (row: number) => boolean,
+  isWanted: (gap: Gap) => boolean = () => true,
 ): Gap[] {
   const { startMs, endMs, outcome } = samples;
-  const waiting = rows.filter((row) => !isOwn(row) || outcome[row] !== REJECTED);
-  const listEnds = (isServed: boolean) =>
-    sortNumbers(
-      waiting
-        .filter((row) => isOwn(row) && (outcome[row] === SERVED) === isServed)
-        .map((row) => endMs[row]!),
-    );
-  const successes = listEnds(true);
-  const failures = listEnds(false);
-  const lastMs = waiting.reduce((ms, row) => Math.max(ms, endMs[row]!), 0);
+  const waiting = rows.filter((row) => outcome[row] !== REJECTED || !isOwn(row));
+  const successesMs: number[] = [];
+  const failuresMs: number[] = [];
+  let lastMs = 0;
+  for (let i = 0; i < waiting.length; i++) {
+    const row = waiting[i]!;
+    lastMs = Math.max(lastMs, endMs[row]!);
+    if (isOwn(row)) (outcome[row] === SERVED ? successesMs : failuresMs).push(endMs[row]!);
+  }
+  const successes = sortNumbers(successesMs);
+  const failures = sortNumbers(failuresMs);
 
   // Gap i ends with success i, and the last gap ends with the last operation. `first` is the
-  // position in `waiting` of the earliest operation that had not ended by the previous success.
+  // position in `waiting` of the earliest operation that had not ended by the previous success, and
+  // `failed` counts the failures until then.
   const gaps: Gap[] = [];
   let first = 0;
+  let failed = 0;
   for (let i = 0; i <= successes.length; i++) {
     // Before the first success, -1 precedes all times.
-    const previous = successes[i - 1] ?? -1;
-    const toMs = successes[i] ?? lastMs;
+    const previous = i === 0 ? -1 : successes[i - 1]!;
+    const isOpen = i === successes.length;
+    const toMs = isOpen ? lastMs : successes[i]!;
     while (first < waiting.length && endMs[waiting[first]!]! <= previous) first++;
+    while (failed < failures.length && failures[failed]! <= previous) failed++;
 
     // If no operation is left, the gap is empty.
-    const fromMs = Math.max(previous, startMs[waiting[first] ?? -1] ?? toMs);
-    const hasFailure = countAtMost(failures, toMs) > countAtMost(failures, previous);
-    if (toMs > fromMs) gaps.push({ fromMs, toMs, hasFailure, isOpen: i === successes.length });
+    const fromMs = Math.max(previous, first < waiting.length ? startMs[waiting[first]!]! : toMs);
+    const hasFailure = failed < failures.length && failures[failed]! <= toMs;
+    const gap = { fromMs, toMs, hasFailure, isOpen };
+    if (toMs > fromMs && isWanted(gap)) gaps.push(gap);
   }
   return gaps;
 }
@@ -102,32 +112,49 @@ export function findStandstills(
   // it was held for long, its client has waited like any other.
   const isDecisive = (row: number) => outcome[row] !== REJECTED && outcome[row] !== ABORTED;
   const asked = rows.filter((row) => isDecisive(row) || endMs[row]! - startMs[row]! >= stallMs);
-  const byNode = groupRows(asked, (row) => node[row] ?? null);
-
-  // Find the times at which a single node answered after a long gap of its own.
   const isLong = (gap: Gap): boolean => lengthOf(gap) >= stallMs && !gap.isOpen;
-  const stalls = [...byNode.values()].flatMap((nodeRows) =>
-    findGaps(samples, nodeRows, isDecisive).filter(isLong),
-  );
-  const stallEnds = new Set(stalls.map(({ toMs }) => toMs));
-
-  // Replay the answers in the order of their arrival, to know which nodes serve in each gap.
   const isServed = (row: number): boolean => outcome[row] === SERVED;
-  const byEnd = asked
-    .filter(isDecisive)
-    .toSorted((a, b) => endMs[a]! - endMs[b]! || Number(isServed(a)) - Number(isServed(b)));
+
+  // Most histories have no long gap and no failure, and then need none of these.
+  const groupByNode = once(() => groupRows(asked, (row) => node[row] ?? null));
+  const listStallEnds = once(() => {
+    // These are the times at which a single node answered after a long gap of its own.
+    const stalls = [...groupByNode().values()].flatMap((nodeRows) =>
+      findGaps(samples, nodeRows, isDecisive, isLong),
+    );
+    return new Set(stalls.map(({ toMs }) => toMs));
+  });
+  const sortByEnd = once(() =>
+    asked
+      .filter(isDecisive)
+      .sort((a, b) => endMs[a]! - endMs[b]! || Number(isServed(a)) - Number(isServed(b))),
+  );
+
+  // Replay the answers in the order of their arrival, to know which nodes serve in each gap. This
+  // advances to the success at `toMs`, and returns whether a node stopped serving on the way.
   const serving = new Set<number>();
   let next = 0;
-
-  const standstills = findGaps(samples, asked, isDecisive).filter((gap) => {
+  const replayUntil = (toMs: number): boolean => {
+    const byEnd = sortByEnd();
     let hasLostNode = false;
-    // Advance to the success that ends the gap. Afterwards, `byEnd[next]` is that success.
     for (; next < byEnd.length; next++) {
       const row = byEnd[next]!;
       if (!isServed(row)) hasLostNode = serving.delete(node[row]!) || hasLostNode;
-      else if (endMs[row]! < gap.toMs) serving.add(node[row]!);
+      else if (endMs[row]! < toMs) serving.add(node[row]!);
       else break;
     }
+    return hasLostNode;
+  };
+
+  let lastGapMs: number | null = null;
+  const standstills = findGaps(samples, asked, isDecisive, (gap) => {
+    const previousGapMs = lastGapMs;
+    lastGapMs = gap.toMs;
+    const isBlackout = blackouts.some(({ fromMs, toMs }) => fromMs < gap.toMs && gap.fromMs < toMs);
+    if (!gap.hasFailure && !isLong(gap)) return isBlackout;
+
+    if (previousGapMs !== null) replayUntil(previousGapMs);
+    const hasLostNode = replayUntil(gap.toMs);
 
     // Whether the gap says anything about the serving nodes. It does not if nobody asked them.
     const isWaiting = (row: number) => startMs[row]! < gap.toMs && endMs[row]! > gap.fromMs;
@@ -135,12 +162,11 @@ export function findStandstills(
       !hasFixedNodes ||
       hasLostNode ||
       serving.size === 0 ||
-      [...serving].some((one) => byNode.get(one)?.some(isWaiting) ?? true);
+      [...serving].some((one) => groupByNode().get(one)?.some(isWaiting) ?? true);
     const isEndedByPromptNode = (): boolean =>
-      !stallEnds.has(gap.toMs) && serving.has(node[byEnd[next]!]!);
+      !listStallEnds().has(gap.toMs) && serving.has(node[sortByEnd()[next]!]!);
     const hasStalled = isLong(gap) && !isEndedByPromptNode() && wasTested();
     if (hasStalled) serving.clear();
-    const isBlackout = blackouts.some(({ fromMs, toMs }) => fromMs < gap.toMs && gap.fromMs < toMs);
     return hasStalled || isBlackout || (gap.hasFailure && serving.size === 0);
   });
 

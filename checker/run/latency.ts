@@ -64,7 +64,7 @@ export function measureLatency(columns: LatencyColumns, rows: Iterable<number>):
   if (samples === 0) return null;
 
   // A high percentile needs enough samples for one of them to lie above it.
-  const ascending = Float64Array.from(values).sort();
+  const ascending = new Float64Array(values).sort();
   const percentile = (percent: number, samplesMin: number): LatencyValue => {
     const ms = ascending[Math.ceil((percent * ascending.length) / 100) - 1]!;
     return { ms, isLowerBound: shortestTimeout <= ms, hasFewSamples: samples < samplesMin };

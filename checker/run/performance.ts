@@ -4,7 +4,7 @@
  * operations.
  */
 
-import { sumBy } from "es-toolkit";
+import { once, sumBy } from "es-toolkit";
 import { countBelow, countWhile } from "../base/lists.js";
 import { memoize } from "../base/memoize.js";
 import type { History } from "../history/operation.js";
@@ -81,7 +81,7 @@ export const measurePerformance = memoize((history: History): PerformanceDetails
     ),
     slowest: listSlowServices(history)[0],
     lateMs,
-    errors: countErrors(history, [...rows.read, ...rows.write]),
+    errors: countErrors(history, rows.read.concat(rows.write)),
   };
 });
 
@@ -178,7 +178,7 @@ class Selection {
    * kept own operations from being sent.
    */
   readonly #trials: readonly TrialRows[];
-  readonly #gaps: readonly Gap[];
+  readonly #listGaps = once(() => this.#trials.flatMap((one) => this.#findGaps(one.rows)));
   /** The length from which a gap without failures can be an outage. */
   readonly #stallMs: number;
   readonly #waits: ReadonlyMap<RecordedTrial, readonly Wait[]>;
@@ -209,13 +209,12 @@ class Selection {
     this.#trials = listTrials(history).map((trial) => {
       const from = countBelow(columns.invoked, trial.from);
       const to = countBelow(columns.invoked, trial.stopped);
-      const all = Array.from({ length: to - from }, (_, i) => from + i);
-      return {
-        trial,
-        rows: all.filter((row) => isOwn[row] === 1 || (samples.unsent?.[kind][row] ?? 0) > 0),
-      };
+      const ofTrial: number[] = [];
+      for (let row = from; row < to; row++) {
+        if (isOwn[row] === 1 || (samples.unsent?.[kind][row] ?? 0) > 0) ofTrial.push(row);
+      }
+      return { trial, rows: ofTrial };
     });
-    this.#gaps = this.#trials.flatMap((one) => this.#findGaps(one.rows));
 
     // Derive the threshold for stalls from the usual latency.
     const faults = findPeriods(history, "faults");
@@ -248,7 +247,7 @@ class Selection {
     const clip = (ranges: readonly TimeRange[]) =>
       during === null ? ranges : intersectRanges(ranges, periods);
     return {
-      outage: findLongest([...clip(waits), ...clip(this.#gaps)]),
+      outage: findLongest([...clip(waits), ...clip(this.#listGaps())]),
       availability: 1 - sumLengths(intersectRanges(waits, periods)) / sumLengths(periods),
     };
   }
@@ -276,9 +275,10 @@ class Selection {
     for (const row of rows) counts[TYPES[type[row]!]!]++;
 
     const durationMs = sumLengths(periods);
-    const involved = this.#trials.flatMap((one) =>
-      one.rows.filter((row) => result[row] !== UNMEASURED && isIn(row)),
-    );
+    const countUnsent = (byRow: Uint32Array): number =>
+      sumBy(this.#trials, (one) =>
+        sumBy(one.rows, (row) => (result[row] !== UNMEASURED && isIn(row) ? byRow[row]! : 0)),
+      );
     const clip = (outage: Unavailable) =>
       intersectRanges([outage], periods).map((part) => ({ ...outage, ...part }));
     const outages = during === null ? this.#outages : this.#outages.flatMap(clip);
@@ -290,7 +290,7 @@ class Selection {
       durationMs: span === null ? null : durationMs,
       ...counts,
       rejected: rows.filter((row) => isRejected[row] === 1).length,
-      unsent: unsent && sumBy(involved, (row) => unsent[this.#kind][row]!),
+      unsent: unsent && countUnsent(unsent[this.#kind]),
       throughput: span === null ? null : (1000 * done.length) / durationMs,
       latency: span === null ? null : measureLatency(this.#samples, rows),
       ...this.#measureService(rows, outages, periods),
@@ -333,7 +333,7 @@ class Selection {
     const faults = listFaults(this.#history);
     const isOverlapping = ({ fromMs, toMs }: TimeRange): boolean =>
       fromMs <= fault.toMs && toMs > fault.fromMs;
-    const gaps = this.#gaps.filter(isOverlapping);
+    const gaps = this.#listGaps().filter(isOverlapping);
     if (gaps.length === 0) return null;
 
     const nextFaultMs =

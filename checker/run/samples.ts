@@ -83,9 +83,7 @@ export const classifyOperations = memoize((history: History): Samples => {
   const endMs = completedTime.map((ns, row) =>
     completed[row] === NEVER ? Math.max(lastMs, startMs[row]!) : ns / 1e6,
   );
-  const outcome = Uint8Array.from(isLoad, (_, row) =>
-    classifyResult(columns, row, endMs[row]! - startMs[row]!),
-  );
+  const outcome = isLoad.map((_, row) => classifyResult(columns, row, endMs[row]! - startMs[row]!));
 
   // A run begins as soon as the nodes answer, which may be before their first election. So the time
   // until the first successful write is start-up, unless a fault came first.
@@ -113,10 +111,9 @@ export const classifyOperations = memoize((history: History): Samples => {
   const isRejected = outcome.map((ended) => Number(ended === REJECTED || ended === ABORTED));
 
   const unsent = countUnsent(history, columns);
-  const blocked = Uint32Array.from(
-    isWrite,
-    (writes, row) => unsent?.[writes === 1 ? "write" : "read"][row] ?? 0,
-  );
+  const blocked =
+    unsent?.read.map((reads, row) => (isWrite[row] === 1 ? unsent.write[row]! : reads)) ??
+    new Uint32Array(count);
 
   const clients = record?.load?.clients;
   const client =

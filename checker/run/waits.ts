@@ -102,7 +102,8 @@ export function splitAtQuiet(
 ): readonly (readonly number[])[] {
   const { invoked } = columnsOf(history);
   const quietAt = history.run?.filter(({ f }) => f === "quiet").map(({ index }) => index) ?? [];
-  return [...groupRows(rows, (row) => countBelow(quietAt, invoked[row]!)).values()];
+  const cuts = quietAt.map((index) => countWhile(rows.length, (i) => invoked[rows[i]!]! <= index));
+  return [0, ...cuts].map((from, i) => rows.slice(from, cuts[i])).filter((part) => part.length > 0);
 }
 
 /** An outage of nodes or, while no node is away, the time between two changes of the faults. */
