@@ -45,7 +45,8 @@ export interface BankDetails extends FindingDetails {
  */
 export const checkBank = (history: History, options: BankOptions): CheckResult<BankDetails> => {
   const reads = history.operations.filter(({ f, type }) => f === "read" && type === "ok");
-  const errors = reads.flatMap((op) => findErrors(op, options));
+  const known = new Set(options.accounts);
+  const errors = reads.flatMap((op) => findErrors(op, options, known));
   const details = { reads: reads.length, total: options.total, ...summarizeFindings(errors) };
   const checker = "bank";
 
@@ -82,6 +83,7 @@ export const checkBank = (history: History, options: BankOptions): CheckResult<B
 const findErrors = (
   op: Operation,
   { accounts, total: expected, negative }: BankOptions,
+  known: ReadonlySet<string>,
 ): readonly BankError[] => {
   const error = (kind: string, why: string, deviation = 0): BankError => ({
     kind,
@@ -95,14 +97,18 @@ const findErrors = (
   }
 
   // In a list, accounts are numbered from 0.
-  const balances = new Map<string, Json>(Object.entries(op.result));
-  const unexpected = [...balances.keys()].filter((account) => !accounts.includes(account));
-  const withoutNumber = accounts.filter(
-    (account) => balances.has(account) && !isExactNumber(balances.get(account)),
-  );
-  const numbers = [...balances.values()].filter(isExactNumber);
-  const total = withoutNumber.length > 0 ? null : sumBalances(numbers);
-  const overdrawn = accounts.filter((account) => Number(balances.get(account) ?? 0) < 0);
+  const balances = op.result as { readonly [account: string]: Json };
+  const unexpected = Object.keys(balances).filter((account) => !known.has(account));
+  const values = Object.values(balances);
+  const listAccounts = (isWrong: (balance: Json) => boolean): readonly string[] =>
+    values.some(isWrong)
+      ? accounts.filter(
+          (account) => Object.hasOwn(balances, account) && isWrong(balances[account]!),
+        )
+      : [];
+  const withoutNumber = listAccounts((balance) => !isExactNumber(balance));
+  const total = withoutNumber.length > 0 ? null : sumBalances(values.filter(isExactNumber));
+  const overdrawn = listAccounts((balance) => Number(balance) < 0);
 
   const errors: BankError[] = [];
   if (unexpected.length > 0) {
@@ -122,7 +128,7 @@ const findErrors = (
   }
   if (!negative && overdrawn.length > 0) {
     const debts = overdrawn.map(
-      (account) => `${JSON.stringify(balances.get(account))} in account ${account}`,
+      (account) => `${JSON.stringify(balances[account])} in account ${account}`,
     );
     errors.push(error("negative-balance", `a negative balance of ${debts.join(", ")}`));
   }

@@ -2,10 +2,11 @@
 
 import { isArray, isObject } from "../base/json.js";
 import { countEach } from "../base/lists.js";
+import { memoize } from "../base/memoize.js";
 import { isExactNumber } from "../base/numbers.js";
 import type { IsolationOptions } from "../check-isolation.js";
 import type { Json } from "../history/event.js";
-import type { History, Operation } from "../history/operation.js";
+import type { History } from "../history/operation.js";
 import { columnsOf } from "../history/operation-columns.js";
 import type { ReadHistory } from "../history/reader.js";
 import { suggestModel } from "../history/suggest-model.js";
@@ -141,7 +142,7 @@ const readsAccounts = (history: History): boolean =>
  * The accounts are those of that read and of the transfers, because an account without money may
  * have no row. Accounts may not be overdrawn, as in Jepsen's test.
  */
-function bankOptionsOf({ operations }: History): BankOptions {
+const bankOptionsOf = memoize(({ operations }: History): BankOptions => {
   const reads = operations.flatMap(({ f, type, result }) => {
     if (f !== "read" || type !== "ok" || result === null || typeof result !== "object") return [];
     const balances = Object.values<Json>(result);
@@ -152,15 +153,14 @@ function bankOptionsOf({ operations }: History): BankOptions {
   const trusted = reads.find(({ total }) => counts.get(total)! > 1) ?? reads[0];
   if (trusted === undefined) return { accounts: [], total: 0, negative: false };
 
-  const named = operations.flatMap(listNamedAccounts);
+  const named = new Set<Json | undefined>();
+  for (const { f, value } of operations) {
+    if (f !== "read" && isObject(value)) named.add(value["from"]).add(value["to"]);
+  }
+  const names = [...named].filter((name) => typeof name === "number" || typeof name === "string");
   return {
-    accounts: [...new Set([...Object.keys(trusted.result), ...named])],
+    accounts: [...new Set([...Object.keys(trusted.result), ...names.map(String)])],
     total: trusted.total,
     negative: false,
   };
-}
-
-const listNamedAccounts = ({ f, value }: Operation): readonly string[] =>
-  (f !== "read" && isObject(value) ? [value["from"], value["to"]] : []).flatMap((account) =>
-    typeof account === "number" || typeof account === "string" ? String(account) : [],
-  );
+});

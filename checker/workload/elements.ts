@@ -1,7 +1,6 @@
 /** Numbers the elements of sets and queues, and collects the operations that add them. */
 
 import { isArray } from "../base/json.js";
-import { countEach } from "../base/lists.js";
 import { formatCount } from "../base/text.js";
 import { Interner } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
@@ -44,8 +43,8 @@ export interface SetRead {
   readonly op: Operation;
   /** Event index of the completion. Elements added later cannot be in the result. */
   readonly completed: number;
-  /** How often the result contains each element, by the element's number. */
-  readonly counts: ReadonlyMap<number, number>;
+  /** The number of each element of the result. */
+  readonly ids: Int32Array;
 }
 
 /**
@@ -62,7 +61,8 @@ export const parseSetReads = (
   for (const op of history.operations) {
     if (op.f !== "read" || op.type !== "ok") continue;
     if (op.result !== null && !isArray(op.result)) return { ok: false, op };
-    reads.push({ op, completed: completionOf(op), counts: countEach((op.result ?? []).map(idOf)) });
+    const ids = new Int32Array((op.result ?? []).map(idOf));
+    reads.push({ op, completed: completionOf(op), ids });
   }
   return { ok: true, reads };
 };

@@ -44,7 +44,7 @@ export function checkFinalReads(history: History): CheckResult<null> {
   // The first reason for an unknown verdict is kept, but a later key may still prove a violation.
   let problem: string | null = null;
   const compared = new Set<number>();
-  for (const [key, operations] of projectToKeys(history.operations, initialKeys)) {
+  for (const { key, operations } of projectToKeys(history.operations, initialKeys)) {
     const ofKey = key === null ? "" : ` of key ${key}`;
 
     // An operation without a key may read or write any key.

@@ -50,7 +50,7 @@ export function checkJobs(history: History): CheckResult<TotalQueueDetails | nul
   const details = { ...queue.details, taken: taken.length, takenAgain };
 
   // The gravest violation is reported: two workers, then a lost job, then a lost lease.
-  const asLocks = withOperations(history, operations.flatMap(toLockOperation));
+  const asLocks = { operations: operations.flatMap(toLockOperation), faults: history.faults };
   const findings = findSecondHolders(asLocks, "job");
   if (findings.length > 0) return reportFindings(CHECKER, findings, details);
   if (queue.status === "invalid") return { ...queue, checker: CHECKER, details };

@@ -6,10 +6,11 @@
 import { sumBy } from "es-toolkit";
 import { countBelow } from "../base/lists.js";
 import { formatCount } from "../base/text.js";
-import { canonical } from "../history/canonical.js";
+import { Interner } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import { clientOf, type History, type Operation } from "../history/operation.js";
 import { columnsOf, withChanges } from "../history/operation-columns.js";
+import { sortNumbers } from "../quantile.js";
 import { RETRY_HINT } from "../sentence.js";
 import type { CheckResult } from "../verdict.js";
 import {
@@ -86,7 +87,7 @@ export const checkKafka = (history: History): CheckResult<KafkaDetails> => {
     history.run?.findLast(({ f }) => f === "read-back" || f === "final")?.index ?? -1;
   const checks = Array.from(logs, ([key, log]) => new LogCheck(key, log, readBackFrom));
   const errors = checks.flatMap((check) => check.run());
-  const details = createDetails(sends, polls, logs, errors);
+  const details = createDetails(sends, polls, checks, errors);
 
   if (problem !== null) {
     return unsupportedHistory(checker, locate(history, problem.op), problem.why, details);
@@ -114,7 +115,7 @@ export const checkKafka = (history: History): CheckResult<KafkaDetails> => {
   if (details.read === 0) return unknownVerdict(checker, "no message was read", details);
 
   const unread = `${formatCount(unseen.length, "acknowledged message")} went unread`;
-  const end = findLastPollAtEnd(history, polls);
+  const end = unseen.length === 0 ? undefined : findLastPollAtEnd(history, polls);
   const overdue = end && unseen.find((send) => completionOf(send) < end.invoked);
   if (end !== undefined && overdue !== undefined) {
     const because = `${unread}, such as ${format(overdue.value)} in log ${overdue.key} (${locate(history, overdue)}), although a later poll (${locate(history, end)}) was empty or final. That may be a loss or a delay: poll until every message has arrived`;
@@ -152,9 +153,8 @@ const groupByKey = (
 ): ReadonlyMap<string, Log> => {
   const logs = new Map<string, Log>();
   const logOf = (key: string): Log => {
-    const log = logs.get(key) ?? { sends: [], polls: [] };
-    logs.set(key, log);
-    return log;
+    if (!logs.has(key)) logs.set(key, { sends: [], polls: [] });
+    return logs.get(key)!;
   };
   for (const send of sends) logOf(send.key ?? "").sends.push(send);
   for (const poll of polls) logOf(poll.key).polls.push(poll);
@@ -168,6 +168,16 @@ interface Observation {
   readonly op: Operation;
 }
 
+/** What is known about one message of a log. */
+interface MessageRecord {
+  send: Operation | undefined;
+  /** The first observation that is no phantom. */
+  first: Observation | undefined;
+  isPolled: boolean;
+  /** Whether a final replay has returned it. */
+  isKept: boolean;
+}
+
 const format = (message: Json): string => JSON.stringify(message);
 
 /** Finds the errors of one log. */
@@ -175,7 +185,10 @@ class LogCheck {
   readonly #key: string;
   readonly #log: Log;
   readonly #acknowledged: readonly Operation[];
-  readonly #finalReplays: readonly Poll[];
+  readonly #finalReplays: ReadonlySet<Poll>;
+  readonly #numbers = new Interner();
+  /** By the numbers of the messages. */
+  readonly #records: MessageRecord[] = [];
   /** The first observation of each offset. */
   readonly #byOffset = new Map<number, Observation>();
   readonly #errors = new Map<string, WorkloadFinding>();
@@ -190,18 +203,26 @@ class LogCheck {
       (last, op) => Math.max(last, completionOf(op)),
       readBackFrom,
     );
-    this.#finalReplays = log.polls.filter(({ op }) => op.f === "replay" && op.invoked > finalFrom);
+    this.#finalReplays = new Set(
+      log.polls.filter(({ op }) => op.f === "replay" && op.invoked > finalFrom),
+    );
+  }
+
+  /** The number of different messages that the polls returned. Call `run` first. */
+  countRead(): number {
+    return sumBy(this.#records, ({ isPolled }) => Number(isPolled));
   }
 
   /** The acknowledged sends whose messages nobody read, and that no final replay has covered. */
   listUnseen(): readonly Operation[] {
-    return this.#finalReplays.length > 0 ? [] : this.#listMissing(this.#log.polls);
+    if (this.#finalReplays.size > 0) return [];
+    return this.#acknowledged.filter(({ value }) => !this.#recordOf(value).isPolled);
   }
 
   run(): readonly WorkloadFinding[] {
     this.#checkObservations();
     this.#checkSendOrder();
-    const offsets = [...this.#byOffset.keys()].sort((a, b) => a - b);
+    const offsets = sortNumbers(this.#byOffset.keys());
     for (const poll of this.#log.polls) this.#checkPoll(poll, offsets);
     this.#checkCommitted(offsets);
     this.#checkLost();
@@ -214,44 +235,56 @@ class LogCheck {
     if (!this.#errors.has(because)) this.#errors.set(because, { kind, because, proof });
   }
 
-  /** Every message that was observed must have been sent, and must have an offset of its own. */
+  #recordOf(message: Json): MessageRecord {
+    const number = this.#numbers.intern(message);
+    this.#records[number] ??= { send: undefined, first: undefined, isPolled: false, isKept: false };
+    return this.#records[number];
+  }
+
   #checkObservations(): void {
     const { sends, polls } = this.#log;
-    const sendOf = new Map(sends.map((op) => [canonical(op.value), op]));
-    const byMessage = new Map<string, Observation>();
-    const observations: readonly Observation[] = [
-      ...this.#acknowledged.map((op) => ({ offset: Number(op.result), message: op.value, op })),
-      ...polls.flatMap(({ op, messages }) =>
-        messages.map(([offset, message]) => ({ offset, message, op })),
-      ),
-    ];
+    for (const op of sends) this.#recordOf(op.value).send = op;
+    for (const op of this.#acknowledged) this.#observe(op, Number(op.result), op.value);
 
-    for (const observation of observations) {
-      const { offset, message, op } = observation;
-      const name = canonical(message);
-      const send = sendOf.get(name);
-      if (send === undefined || send.type === "fail" || send.invoked > completionOf(op)) {
-        const why =
-          send?.type === "fail" ? "although its send had failed" : "which was not sent before";
-        const what = `${op.node ?? "a node"} returned message ${format(message)}, ${why}`;
-        this.#add("phantom", what, [op]);
-        continue;
-      }
-
-      const sameOffset = this.#byOffset.get(offset) ?? observation;
-      this.#byOffset.set(offset, sameOffset);
-      if (canonical(sameOffset.message) !== name) {
-        const what = `offset ${offset} has message ${format(sameOffset.message)} and message ${format(message)}`;
-        this.#add("inconsistent-offset", what, [sameOffset.op, op]);
-      }
-
-      const sameMessage = byMessage.get(name) ?? observation;
-      byMessage.set(name, sameMessage);
-      if (sameMessage.offset !== offset) {
-        const what = `message ${format(message)} has offset ${sameMessage.offset} and offset ${offset}`;
-        this.#add("duplicate", `${what}; ${RETRY_HINT}`, [sameMessage.op, op]);
+    for (const poll of polls) {
+      const isFinal = this.#finalReplays.size > 0 && this.#finalReplays.has(poll);
+      for (const pair of poll.messages) {
+        const record = this.#observe(poll.op, pair[0], pair[1]);
+        record.isPolled = true;
+        record.isKept ||= isFinal;
       }
     }
+  }
+
+  /** Every message that was observed must have been sent, and must have an offset of its own. */
+  #observe(op: Operation, offset: number, message: Json): MessageRecord {
+    const record = this.#recordOf(message);
+    const { send } = record;
+    if (send === undefined || send.type === "fail" || send.invoked > completionOf(op)) {
+      const why =
+        send?.type === "fail" ? "although its send had failed" : "which was not sent before";
+      const what = `${op.node ?? "a node"} returned message ${format(message)}, ${why}`;
+      this.#add("phantom", what, [op]);
+      return record;
+    }
+    // Every reader sees the message, and only the first one says anything new.
+    if (record.first?.offset === offset) return record;
+
+    const observation: Observation = { offset, message, op };
+    const sameOffset = this.#byOffset.get(offset);
+    if (sameOffset === undefined) {
+      this.#byOffset.set(offset, observation);
+    } else if (this.#recordOf(sameOffset.message) !== record) {
+      const what = `offset ${offset} has message ${format(sameOffset.message)} and message ${format(message)}`;
+      this.#add("inconsistent-offset", what, [sameOffset.op, op]);
+    }
+
+    record.first ??= observation;
+    if (record.first.offset !== offset) {
+      const what = `message ${format(message)} has offset ${record.first.offset} and offset ${offset}`;
+      this.#add("duplicate", `${what}; ${RETRY_HINT}`, [record.first.op, op]);
+    }
+    return record;
   }
 
   #checkSendOrder(): void {
@@ -265,10 +298,10 @@ class LogCheck {
     }
   }
 
-  #checkPoll({ op, from, messages }: Poll, offsets: readonly number[]): void {
+  #checkPoll({ op, from, messages }: Poll, offsets: Float64Array): void {
     const node = op.node ?? "a node";
     let lowestExpected = from;
-    for (const [offset] of messages) {
+    for (const { 0: offset } of messages) {
       if (offset < lowestExpected) {
         const before =
           lowestExpected === from
@@ -278,7 +311,8 @@ class LogCheck {
         return;
       }
 
-      const skipped = offsets[countBelow(offsets, lowestExpected)];
+      const hasGap = offset > lowestExpected;
+      const skipped = hasGap ? offsets[countBelow(offsets, lowestExpected)] : undefined;
       if (skipped !== undefined && skipped < offset) {
         const missed = this.#byOffset.get(skipped)!;
         const what = `${node} returned offset ${offset} without message ${format(missed.message)} at offset ${skipped} for a poll from offset ${from}`;
@@ -293,8 +327,10 @@ class LogCheck {
    * the highest offset of each poll, so every poll that has been invoked may have committed its
    * offsets.
    */
-  #checkCommitted(offsets: readonly number[]): void {
+  #checkCommitted(offsets: Float64Array): void {
     const { polls } = this.#log;
+    if (polls.every(({ committed }) => committed === null)) return;
+
     const byInvocation = polls
       .filter(({ op }) => op.f === "poll")
       .toSorted((a, b) => a.op.invoked - b.op.invoked);
@@ -325,37 +361,25 @@ class LogCheck {
     const [replay] = this.#finalReplays;
     if (replay === undefined) return;
 
-    for (const op of this.#listMissing(this.#finalReplays)) {
+    for (const op of this.#acknowledged) {
+      if (this.#recordOf(op.value).isKept) continue;
       const what = `message ${format(op.value)} was acknowledged with offset ${Number(op.result)}, but is missing at the end`;
       this.#add("lost", what, [op, replay.op]);
     }
-  }
-
-  /** The acknowledged sends whose messages none of these polls returned. */
-  #listMissing(polls: readonly Poll[]): readonly Operation[] {
-    const found = new Set(
-      polls.flatMap(({ messages }) => messages.map(([, message]) => canonical(message))),
-    );
-    return this.#acknowledged.filter(({ value }) => !found.has(canonical(value)));
   }
 }
 
 const createDetails = (
   sends: readonly Operation[],
   polls: readonly Poll[],
-  logs: ReadonlyMap<string, Log>,
+  checks: readonly LogCheck[],
   errors: readonly WorkloadFinding[],
-): KafkaDetails => {
-  const countRead = (log: Log): number =>
-    new Set(log.polls.flatMap(({ messages }) => messages.map(([, message]) => canonical(message))))
-      .size;
-  return {
-    sends: countOutcomes(sends),
-    polls: polls.length,
-    read: sumBy([...logs.values()], countRead),
-    ...summarizeFindings(errors),
-  };
-};
+): KafkaDetails => ({
+  sends: countOutcomes(sends),
+  polls: polls.length,
+  read: sumBy(checks, (check) => check.countRead()),
+  ...summarizeFindings(errors),
+});
 
 /**
  * Jepsen restarts a client with the operation `crash`. It is no request, and never gets an answer.

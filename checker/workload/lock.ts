@@ -7,8 +7,10 @@
  * period.
  */
 
+import { sumBy } from "es-toolkit";
 import { isObject } from "../base/json.js";
 import { addTo, countWhile } from "../base/lists.js";
+import { memoize } from "../base/memoize.js";
 import { type Extent, findOverlaps } from "../base/overlaps.js";
 import { formatCount } from "../base/text.js";
 import { canonical } from "../history/canonical.js";
@@ -92,8 +94,9 @@ export function checkLock(history: History): CheckResult<object | null> {
   );
   if (findings.length > 0) return reportFindings(CHECKER, findings, details);
 
+  const requests = groupByLock(acquires);
   const wrongRefusals = locks.flatMap((lock) => [
-    ...findRefusalsOfFreeLock(lock, acquires),
+    ...findRefusalsOfFreeLock(lock, requests.get(lock[0]?.acquire.key ?? null) ?? []),
     ...findEarlyLosses(lock),
   ]);
   if (wrongRefusals.length > 0) return reportFindings(CHECKER, wrongRefusals, details);
@@ -151,23 +154,34 @@ interface Holder extends Extent {
   readonly token: number | null;
 }
 
-/** The same text for all operations of one owner on one lock. */
-const identify = ({ key, value }: Operation): string =>
-  canonical([key, isObject(value) ? (value["owner"] ?? null) : null]);
+function groupByLock(operations: readonly Operation[]): ReadonlyMap<string | null, Operation[]> {
+  const byLock = new Map<string | null, Operation[]>();
+  for (const op of operations) addTo(byLock, op.key, op);
+  return byLock;
+}
+
+/** The part of a history that says who held the locks. */
+type LockHistory = Pick<History, "operations" | "faults">;
+
+const nameOwner = ({ value }: Operation): string =>
+  canonical(isObject(value) ? (value["owner"] ?? null) : null);
+
+const listHolders = memoize(findHolders);
 
 /**
  * The holders of each lock, in the order of their grants. An owner that renewed its lease after it
  * had run out counts as two holders.
  */
-function listHolders({ operations, faults }: History): readonly (readonly Holder[])[] {
-  const byOwner = new Map<string, Operation[]>();
+function findHolders({ operations, faults }: LockHistory): readonly (readonly Holder[])[] {
   const byLock = new Map<string, Operation[]>();
   for (const op of operations) {
-    if (["renew", "check-lock", "release"].includes(op.f)) addTo(byOwner, identify(op), op);
     if (op.type === "ok" && (op.f === "acquire" || op.f === "renew")) {
       addTo(byLock, op.key ?? "", op);
     }
   }
+  const ofHolders = groupByLock(
+    operations.filter(({ f }) => f === "renew" || f === "check-lock" || f === "release"),
+  );
 
   const clockFaults = faults.filter(({ f }) => f === "clock");
   const wrongClocks = mergeIntervals(
@@ -176,6 +190,8 @@ function listHolders({ operations, faults }: History): readonly (readonly Holder
 
   const listOfLock = (operationsOfLock: readonly Operation[]): readonly Holder[] => {
     const grants = operationsOfLock.toSorted((a, b) => a.completed! - b.completed!);
+    const byOwner = new Map<string, Operation[]>();
+    for (const op of ofHolders.get(grants[0]!.key) ?? []) addTo(byOwner, nameOwner(op), op);
 
     // A period ends at a time, but holders are compared by event indexes. So its end becomes the
     // first grant after that time. A period that is not certain to last, as during a clock fault,
@@ -194,7 +210,7 @@ function listHolders({ operations, faults }: History): readonly (readonly Holder
       const isAutomatic = renewal === "automatic";
 
       // The owner stops with its release, or with its first request that does not succeed.
-      const ownerOperations = (byOwner.get(identify(acquire)) ?? []).filter(
+      const ownerOperations = (byOwner.get(nameOwner(acquire)) ?? []).filter(
         ({ invoked }) => invoked > acquire.invoked,
       );
       const stop = ownerOperations.find(({ f, type }) => f === "release" || type !== "ok");
@@ -300,7 +316,7 @@ function findPeriodBeforeLoss(
  * Finds overlapping holders of other things that are held under a lease, given as the operations of
  * a lock. `noun` is what the sentences call such a thing.
  */
-export const findSecondHolders = (history: History, noun: string): readonly WorkloadFinding[] =>
+export const findSecondHolders = (history: LockHistory, noun: string): readonly WorkloadFinding[] =>
   listHolders(history).flatMap((lock) =>
     findOverlaps(lock).map((pair) => describeOverlap(pair, noun)),
   );
@@ -309,7 +325,7 @@ export const findSecondHolders = (history: History, noun: string): readonly Work
  * Like `findSecondHolders`, but finds leases that ended early. Only the first lease of each job
  * counts, because a late worker may complete the job while a later one holds it.
  */
-export const findLostLeases = (history: History, noun: string): readonly WorkloadFinding[] =>
+export const findLostLeases = (history: LockHistory, noun: string): readonly WorkloadFinding[] =>
   listHolders(history).flatMap((lock) => findEarlyLosses(lock.slice(0, 1), noun));
 
 const findEarlyLosses = (lock: readonly Holder[], noun = "lock"): readonly WorkloadFinding[] =>
@@ -330,7 +346,7 @@ const findEarlyLosses = (lock: readonly Holder[], noun = "lock"): readonly Workl
  */
 function findRefusalsOfFreeLock(
   lock: readonly Holder[],
-  acquires: readonly Operation[],
+  requests: readonly Operation[],
 ): readonly WorkloadFinding[] {
   if (lock.length === 0 || lock[0]!.isAutomatic) return [];
   // A renewal after the end of a lease may take the lock again, at a time that no request shows.
@@ -338,7 +354,6 @@ function findRefusalsOfFreeLock(
     lock.find(({ acquire }) => acquire.f === "renew")?.acquire.invoked ?? Infinity;
 
   const holders = new Map(lock.map((holder) => [holder.acquire.invoked, holder]));
-  const requests = acquires.filter(({ key }) => key === lock[0]!.acquire.key);
   const findings: WorkloadFinding[] = [];
   // The holders that no later one has certainly replaced.
   let latest: Holder[] = [];
@@ -382,13 +397,22 @@ function areReleasesIgnored(
     lock.slice(1).some(({ acquire }, i) => acquire.completedTime! < lock[i]!.expiryNs);
   if (locks.some(isHandedOver)) return false;
 
-  const isIgnored = ({ release, expiryNs }: Holder): boolean =>
-    release?.type === "ok" &&
-    refusals.some(
-      (op) =>
-        op.key === release.key && op.invoked > release.completed! && op.completedTime! < expiryNs,
-    );
-  return locks.flat().filter(isIgnored).length >= IGNORED_RELEASES_MIN;
+  const refusalsByLock = groupByLock(refusals);
+  const countIgnored = (lock: readonly Holder[]): number => {
+    const refused = refusalsByLock.get(lock[0]?.acquire.key ?? null) ?? [];
+    // For each refusal, the earliest time at which it or a later one was answered.
+    const answeredNs = refused.map(({ completedTime }) => completedTime!);
+    for (let i = answeredNs.length - 2; i >= 0; i--) {
+      answeredNs[i] = Math.min(answeredNs[i]!, answeredNs[i + 1]!);
+    }
+
+    return lock.filter(({ release, expiryNs }) => {
+      if (release?.type !== "ok") return false;
+      const first = countWhile(refused.length, (i) => refused[i]!.invoked < release.completed!);
+      return (answeredNs[first] ?? Infinity) < expiryNs;
+    }).length;
+  };
+  return sumBy(locks, countIgnored) >= IGNORED_RELEASES_MIN;
 }
 
 const nameClient = ({ acquire }: Holder): string =>

@@ -7,10 +7,11 @@
  */
 
 import { isArray, isObject, type Json, sameJson } from "../base/json.js";
-import { addTo, countBelow } from "../base/lists.js";
+import { countBelow } from "../base/lists.js";
 import { formatShort } from "../counterexample/counterexample.js";
-import { canonical } from "../history/canonical.js";
+import { Interner } from "../history/canonical.js";
 import { copyOperation, type History, type Operation } from "../history/operation.js";
+import { sortNumbers } from "../quantile.js";
 
 /** The part of a poll or replay that concerns one log. */
 export interface Poll {
@@ -31,14 +32,16 @@ export interface LogSteps {
 
 /** Whether an operation is a list of steps that begins with a send or a poll. */
 export function hasLogSteps({ key, value }: Operation): boolean {
-  const [first] = key === null && isArray(value) ? value : [];
+  const first = key === null && isArray(value) ? value[0] : undefined;
   return isArray(first) && (first[0] === "send" || first[0] === "poll");
 }
 
 /** Whether an operation succeeded, but has a poll that does not say what it returned. */
 export function lacksPolledMessages(op: Operation): boolean {
   if (op.type !== "ok" || !hasLogSteps(op)) return false;
-  return toList(op.result).some((answer) => sameJson(answer, ["poll"]));
+  return toList(op.result).some(
+    (answer) => isArray(answer) && answer.length === 1 && answer[0] === "poll",
+  );
 }
 
 export function listLogSteps({ operations }: History): LogSteps {
@@ -56,12 +59,15 @@ export function listLogSteps({ operations }: History): LogSteps {
 class StepReader {
   readonly sends: Operation[] = [];
   problem: LogSteps["problem"] = null;
-  /** `from` is null if the poll may have begun anywhere. */
-  readonly #polls: (Omit<Poll, "from"> & { readonly from: number | null })[] = [];
+  readonly #polls: Poll[] = [];
+  /** The places in `#polls` of those that may have begun anywhere. `listPolls` sets their `from`. */
+  readonly #unplaced: number[] = [];
   /** Whether a client may be a subscriber unless it is known to have assigned itself its logs. */
   readonly #hasGroups: boolean;
-  /** The log and the message of each step that sends. */
-  readonly #sent = new Set<string>();
+  /** Numbers the logs of the steps that send. */
+  readonly #logs = new Interner();
+  /** The messages of those steps, by the number of their log. */
+  readonly #sent: Interner[] = [];
   /** The processes whose latest choice of logs was a successful `assign`. */
   readonly #assigned = new Set<number>();
   /** By process and log, the offset at which the next poll continues. */
@@ -85,20 +91,22 @@ class StepReader {
   }
 
   listPolls(): readonly Poll[] {
-    const polled = new Map<string, number[]>();
+    const polled = new Map(this.#unplaced.map((i) => [this.#polls[i]!.key, new Set<number>()]));
     for (const { key, messages } of this.#polls) {
-      for (const [offset] of messages) addTo(polled, key, offset);
+      const offsets = polled.get(key);
+      for (const pair of offsets === undefined ? [] : messages) offsets?.add(pair[0]);
     }
-    for (const offsets of polled.values()) offsets.sort((a, b) => a - b);
+    const ascending = new Map(Array.from(polled, ([key, offsets]) => [key, sortNumbers(offsets)]));
 
-    return this.#polls.map((poll) => {
-      if (poll.from !== null) return { ...poll, from: poll.from };
-
+    for (const i of this.#unplaced) {
+      const poll = this.#polls[i]!;
       const [first] = poll.messages[0]!;
-      const offsets = polled.get(poll.key)!;
+      const offsets = ascending.get(poll.key)!;
       const previous = offsets[countBelow(offsets, first) - 1];
-      return { ...poll, from: previous === undefined ? Math.min(first, 0) : previous + 1 };
-    });
+      const from = previous === undefined ? Math.min(first, 0) : previous + 1;
+      this.#polls[i] = { ...poll, from };
+    }
+    return this.#polls;
   }
 
   #takeWholePoll(op: Operation): void {
@@ -142,9 +150,9 @@ class StepReader {
     }
 
     // A poll could not show which of two equal messages it returned.
-    const name = canonical([log, message]);
-    if (this.#sent.has(name)) this.#refuse(op, message, "a message that is new to its log");
-    this.#sent.add(name);
+    const sent = (this.#sent[this.#logs.intern(log)] ??= new Interner());
+    const isRepeated = sent.values.length > sent.intern(message);
+    if (isRepeated) this.#refuse(op, message, "a message that is new to its log");
 
     const key = typeof log === "string" ? log : JSON.stringify(log);
     this.#addSend(copyOperation(op, { f: "send", key, value: message, result: offset }));
@@ -175,11 +183,12 @@ class StepReader {
     }
     for (const [key, pairs] of this.#listLogs(op, logs)) {
       const messages = this.#listMessages(op, pairs);
-      const [last] = messages.at(-1) ?? [];
-      if (last === undefined) continue;
+      if (messages.length === 0) continue;
 
-      this.#polls.push({ op, key, from: positions.get(key) ?? null, committed: null, messages });
-      positions.set(key, last + 1);
+      const from = positions.get(key);
+      if (from === undefined) this.#unplaced.push(this.#polls.length);
+      this.#polls.push({ op, key, from: from ?? 0, committed: null, messages });
+      positions.set(key, messages.at(-1)![0] + 1);
     }
   }
 

@@ -166,31 +166,36 @@ const buildTimelines = (
   elements: readonly Element[],
   reads: readonly SetRead[],
 ): readonly ElementTimeline[] => {
-  const lastPresent = new Map<number, SetRead>();
-  const firstSeen = new Map<number, SetRead>();
+  const lastPresent = elements.map((): SetRead | null => null);
+  const firstSeen = elements.map((): SetRead | null => null);
   const phantom = new Map<number, SetRead>();
   const twice = new Map<number, SetRead>();
+  // How often each element has occurred in the read that `lastPresent` names.
+  const times = new Int32Array(elements.length);
   for (const read of reads) {
-    for (const [id, times] of read.counts) {
-      lastPresent.set(id, read);
-      const first = firstSeen.get(id);
-      if (first === undefined || read.completed < first.completed) firstSeen.set(id, read);
+    for (let i = 0; i < read.ids.length; i++) {
+      const id = read.ids[i]!;
+      times[id] = lastPresent[id] === read ? times[id]! + 1 : 1;
+      lastPresent[id] = read;
 
-      const element = elements[id];
-      if (element === undefined) continue;
-      const possible = countAttemptsBefore(element, read.completed);
+      // If a read that completed earlier had the element, one more occurrence proves nothing new.
+      const isFirst = read.completed < (firstSeen[id]?.completed ?? Number.POSITIVE_INFINITY);
+      if (isFirst) firstSeen[id] = read;
+      else if (times[id] === 1) continue;
+
+      const possible = countAttemptsBefore(elements[id]!, read.completed);
       if (possible === 0) phantom.set(id, phantom.get(id) ?? read);
-      else if (times > possible) twice.set(id, twice.get(id) ?? read);
+      else if (times[id] > possible) twice.set(id, twice.get(id) ?? read);
     }
   }
 
   const lastAbsent = findLastAbsences(elements, reads);
   return elements.map((element, id) => {
-    const seen = firstSeen.get(id) ?? null;
+    const seen = firstSeen[id] ?? null;
     const found = {
       element,
       known: element.attempts.length === 0 ? null : findKnownSince(element, seen),
-      lastPresent: lastPresent.get(id) ?? null,
+      lastPresent: lastPresent[id] ?? null,
       lastAbsent: lastAbsent.get(id) ?? null,
       phantom: phantom.get(id) ?? null,
       twice: twice.get(id) ?? null,
@@ -242,14 +247,17 @@ const findLastAbsences = (
     const [first] = attempts;
     return first === undefined ? [] : [{ id, begun: first.invoked }];
   });
+  // For each element, the position of the earliest read so far that has it.
+  const presentIn = new Int32Array(elements.length).fill(-1);
   for (let i = reads.length - 1; i >= 0 && remaining.length > 0; i--) {
     const read = reads[i];
     if (read === undefined) continue;
+    for (let at = 0; at < read.ids.length; at++) presentIn[read.ids[at]!] = i;
     remaining = remaining.filter(({ id, begun }) => {
       // This read and all earlier ones were invoked before the addition, so they cannot miss the
       // element.
       if (read.op.invoked < begun) return false;
-      if (read.counts.has(id)) return true;
+      if (presentIn[id] === i) return true;
       absences.set(id, read);
       return false;
     });

@@ -12,7 +12,7 @@ import { isArray, isObject } from "../base/json.js";
 import { countAtMost } from "../base/lists.js";
 import { findOverlaps } from "../base/overlaps.js";
 import { formatCount, formatPercent } from "../base/text.js";
-import { canonical } from "../history/canonical.js";
+import { canonical, Interner } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import { clientOf, endOf, type History, type Operation } from "../history/operation.js";
 import { markKey } from "../sentence.js";
@@ -53,13 +53,14 @@ const RECEIVED_SHARE_MIN = 0.5;
  */
 export function checkWatch(history: History): CheckResult<object | null> {
   const { operations } = history;
-  const writes = new Map<string, Write>();
+  const writes = new Writes();
   for (const op of operations.filter(({ f }) => f === "write")) {
-    const name = formatChange(op.key, op.value);
-    if (writes.has(name)) {
-      return unsupportedHistory(CHECKER, locate(history, op), `${name} is written twice`, null);
+    const known = writes.find(op.key, op.value);
+    if (known !== undefined) {
+      const why = `${known.name} is written twice`;
+      return unsupportedHistory(CHECKER, locate(history, op), why, null);
     }
-    writes.set(name, { op, name, doneBy: endOf(op), doneIn: op });
+    writes.add(op);
   }
 
   // Follow each subscriber through its polls, and check each change as it arrives.
@@ -90,15 +91,16 @@ export function checkWatch(history: History): CheckResult<object | null> {
       }
       subscription.polls.push(op);
       if (poll.stream === "resumed") resumed++;
-      for (const name of poll.changes) {
-        findings.push(...receive(subscription, op, name, writes.get(name)));
+      for (const change of poll.changes) {
+        const finding = receive(subscription, op, change, writes);
+        if (finding !== null) findings.push(finding);
       }
     }
     subscribers.set(poll.subscriber, { last: op, subscription });
   }
 
   // Then look for changes that were skipped. The order is checked only if nothing else was found.
-  const acknowledged = [...writes.values()].filter(({ op }) => op.type === "ok");
+  const acknowledged = writes.all.filter(({ op }) => op.type === "ok");
   const invocations = acknowledged.map(({ op }) => op.invoked);
   const findOwed = ({ start }: Subscription) =>
     acknowledged.slice(countAtMost(invocations, completionOf(start)));
@@ -152,16 +154,44 @@ export function checkWatch(history: History): CheckResult<object | null> {
   return { status: "valid", checker: CHECKER, because, witness: [], details };
 }
 
-interface Write {
+class Write {
   readonly op: Operation;
-  /** Such as `k1 = 5`. */
-  readonly name: string;
   /** The writes that are invoked after this event come later than this one. */
   doneBy: number;
   /**
    * The operation that completes at `doneBy`: the write itself, or a poll that proves it earlier.
    */
   doneIn: Operation;
+
+  constructor(op: Operation) {
+    this.op = op;
+    this.doneBy = endOf(op);
+    this.doneIn = op;
+  }
+
+  /** Such as `k1 = 5`. */
+  get name(): string {
+    return formatChange(this.op.key, this.op.value);
+  }
+}
+
+/** The writes of a history, by their keys and values. */
+class Writes {
+  readonly all: Write[] = [];
+  readonly #values = new Interner();
+  readonly #byKey = new Map<string, Map<number, Write>>();
+
+  add(op: Operation): void {
+    const write = new Write(op);
+    const key = nameKey(op.key);
+    if (!this.#byKey.has(key)) this.#byKey.set(key, new Map());
+    this.#byKey.get(key)!.set(this.#values.intern(op.value), write);
+    this.all.push(write);
+  }
+
+  find(key: Json, value: Json): Write | undefined {
+    return this.#byKey.get(nameKey(key))?.get(this.#values.find(value));
+  }
 }
 
 interface Subscription {
@@ -173,8 +203,9 @@ interface Subscription {
   readonly received: Map<Write, Operation>;
 }
 
+const nameKey = (key: Json): string => (typeof key === "string" ? key : canonical(key));
 const formatChange = (key: Json, value: Json): string =>
-  `${markKey(typeof key === "string" ? key : canonical(key))} = ${canonical(value)}`;
+  `${markKey(nameKey(key))} = ${canonical(value)}`;
 const nameAt = (subscriber: string, { node }: Operation): string =>
   node === null ? subscriber : `${subscriber} on ${node}`;
 
@@ -183,38 +214,36 @@ function parsePoll({ type, value, result }: Operation) {
   const subscriber = `subscriber ${canonical(value["subscriber"])}`;
   if (type !== "ok") return { subscriber, stream: null, changes: [] };
   const { stream = null, changes = null } = isObject(result) ? result : {};
-  if (!isArray(changes) || !changes.every((change) => isArray(change))) return null;
-  return {
-    subscriber,
-    stream,
-    changes: changes.map(([key = null, written = null]) => formatChange(key, written)),
-  };
+  if (!isArray(changes) || !changes.every(isArray)) return null;
+  return { subscriber, stream, changes };
 }
 
 /** Adds a change to a subscription. Returns a finding if it was never written, or came before. */
 function receive(
   subscription: Subscription,
   poll: Operation,
-  name: string,
-  write?: Write,
-): readonly WorkloadFinding[] {
+  change: readonly Json[],
+  writes: Writes,
+): WorkloadFinding | null {
   const { subscriber, start, received } = subscription;
-  const who = nameAt(subscriber, poll);
+  const { 0: key = null, 1: value = null } = change;
+  const write = writes.find(key, value);
+  const describe = (): string => `${nameAt(subscriber, poll)} received ${formatChange(key, value)}`;
 
   if (write === undefined || write.op.invoked > completionOf(poll)) {
-    const because = `${who} received ${name}, which nobody had written`;
-    return [{ kind: "phantom", because, proof: [poll] }];
+    const because = `${describe()}, which nobody had written`;
+    return { kind: "phantom", because, proof: [poll] };
   }
   if (write.op.type === "fail") {
-    const because = `${who} received ${name}, although client ${clientOf(write.op)}'s write of it had failed`;
-    return [{ kind: "phantom", because, proof: [write.op, poll] }];
+    const because = `${describe()}, although client ${clientOf(write.op)}'s write of it had failed`;
+    return { kind: "phantom", because, proof: [write.op, poll] };
   }
 
   const first = received.get(write);
   if (first !== undefined) {
     const from = first.node === poll.node ? "" : `, first from ${first.node}`;
-    const because = `${who} received ${name} twice${from}, although client ${clientOf(write.op)} wrote it once`;
-    return [{ kind: "repeated", because, proof: [write.op, first, poll] }];
+    const because = `${describe()} twice${from}, although client ${clientOf(write.op)} wrote it once`;
+    return { kind: "repeated", because, proof: [write.op, first, poll] };
   }
 
   // A received change precedes every write that begins after the poll. The first change of a
@@ -225,7 +254,7 @@ function receive(
     write.doneIn = doneIn;
   }
   received.set(write, poll);
-  return [];
+  return null;
 }
 
 /**
@@ -282,7 +311,7 @@ function listDeliveries(
 interface Link {
   readonly from: Write;
   readonly to: Write;
-  readonly who: string;
+  readonly subscriber: string;
   readonly poll: Operation;
 }
 
@@ -305,7 +334,7 @@ function findDisorder(
     let from: Write | null = null;
     for (const [to, poll] of received) {
       if (from !== null) {
-        const link: Link = { from, to, who: nameAt(subscriber, poll), poll };
+        const link: Link = { from, to, subscriber, poll };
         const known: Link = outgoing.get(from) ?? incoming.get(to) ?? link;
         if (known.from !== from || known.to !== to) {
           forks.push(describeFork(known, link));
@@ -322,10 +351,12 @@ function findDisorder(
   }
   if (inversions.length + forks.length > 0) return inversions.concat(forks);
 
-  const writes = new Set([
-    ...acknowledged,
-    ...subscriptions.flatMap(({ received }) => [...received.keys()]),
-  ]);
+  // A received write that is not acknowledged can begin a chain only if it came first.
+  const writes = new Set(acknowledged);
+  for (const { received } of subscriptions) {
+    const [first] = received.keys();
+    if (first !== undefined) writes.add(first);
+  }
   const chains = [...writes].flatMap((first) => {
     if (incoming.has(first)) return [];
     const chain = [first];
@@ -365,7 +396,7 @@ function findDisorder(
 
 const describeFork = (a: Link, b: Link): Disorder => ({
   kind: "in different orders",
-  because: `${a.who} received ${a.from.name} and next ${a.to.name}, but ${b.who} received ${b.from.name} and next ${b.to.name}`,
+  because: `${nameAt(a.subscriber, a.poll)} received ${a.from.name} and next ${a.to.name}, but ${nameAt(b.subscriber, b.poll)} received ${b.from.name} and next ${b.to.name}`,
   proof: [a.poll, b.poll, ...[a.from, a.to, b.from, b.to].map(({ op }) => op)],
   changes: [a, b].map(({ from, to }) => [from, to]),
 });
