@@ -1,14 +1,17 @@
-/** For queues and stacks: the intervals in which each element was added and removed. */
+/** For queues, stacks and priority queues: the intervals in which each element was added and removed. */
 
 import { countWhile } from "../base/lists.js";
 import { Interner } from "../history/canonical.js";
+import type { Json } from "../history/event.js";
 import { endOf, type Operation } from "../history/operation.js";
+import type { MonitorAnswer } from "./monitor-answer.js";
 
 /**
  * The intervals, in event indexes, of the operations that added (put) and removed (take) an
  * element. Both times of the removal are infinite if the element was never removed.
  */
 export interface Element {
+  readonly value: Json;
   readonly putStart: number;
   readonly putEnd: number;
   readonly takeStart: number;
@@ -19,12 +22,14 @@ export interface Elements {
   readonly all: readonly Element[];
   /** Intervals of operations that found the object empty. */
   readonly empties: readonly { readonly start: number; readonly end: number }[];
+  /** The invocations of the takes of unknown outcome, ascending. */
+  readonly unknownTakes: readonly number[];
 }
 
 /**
  * The elements of a history. "invalid" if an element was removed that was never added, was removed
- * twice, or was removed before it was added. "declined" if an element was added twice, if there are
- * operations that only read, or if it is unknown what was removed.
+ * twice, or was removed before it was added. "declined" if an element was added twice, or if there
+ * are operations that only read.
  *
  * Ignores elements that were added with an unknown outcome and never removed.
  */
@@ -36,6 +41,7 @@ export function collectElements(
   const interner = new Interner();
   const puts: Operation[] = [];
   const empties: { start: number; end: number }[] = [];
+  const unknownTakes: number[] = [];
 
   for (const op of operations) {
     if (op.f === put) {
@@ -45,13 +51,14 @@ export function collectElements(
       continue;
     }
 
-    if (op.f !== take || op.type !== "ok") return "declined";
-    if (op.result === null) empties.push({ start: op.invoked, end: endOf(op) });
+    if (op.f !== take) return "declined";
+    if (op.type !== "ok") unknownTakes.push(op.invoked);
+    else if (op.result === null) empties.push({ start: op.invoked, end: endOf(op) });
   }
 
   const taken: (Operation | undefined)[] = [];
   for (const op of operations) {
-    if (op.f !== take || op.result === null) continue;
+    if (op.f !== take || op.type !== "ok" || op.result === null) continue;
     const element = interner.find(op.result);
     if (element === -1 || taken[element] !== undefined) return "invalid";
     if (endOf(op) < (puts[element]?.invoked ?? 0)) return "invalid";
@@ -63,12 +70,56 @@ export function collectElements(
     const removal = taken[element];
     if (removal === undefined && putEnd === Number.POSITIVE_INFINITY) return [];
     const [takeStart, takeEnd] = removal === undefined ? NEVER : [removal.invoked, endOf(removal)];
-    return [{ putStart: op.invoked, putEnd, takeStart, takeEnd }];
+    return [{ value: op.value, putStart: op.invoked, putEnd, takeStart, takeEnd }];
   });
-  return { all, empties };
+  return { all, empties, unknownTakes };
 }
 
 const NEVER = [Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY] as const;
+
+/** Whether no operation returned the element. */
+export const isMissing = ({ takeStart }: Element): boolean =>
+  takeStart === Number.POSITIVE_INFINITY;
+
+/** Lets the takes of unknown outcome remove these elements, the earliest take the first element. */
+export const assignTakes = (missing: readonly Element[], takes: readonly number[]): Element[] =>
+  missing.map((element, i) => ({ ...element, takeStart: takes[i] ?? element.takeStart }));
+
+/**
+ * Checks the `known` elements exactly. If they are legal, it returns for each `missing` element an
+ * event by which its removal must have begun, or else the known ones cannot be legal beside it.
+ */
+export type FindDeadlines = (
+  known: readonly Element[],
+  missing: readonly Element[],
+) => ReadonlyMap<Element, number> | "invalid" | "declined";
+
+/**
+ * Decides a container in which takes of unknown outcome may have removed the elements that nobody
+ * returned. The earliest take gets the element with the earliest deadline. If one is too late even
+ * so, the history is illegal. Otherwise that choice is checked exactly. Rarely only another choice
+ * would be legal, so a failure of that check decides nothing.
+ */
+export function decideWithDeadlines(
+  { all, unknownTakes }: Elements,
+  findDeadlines: FindDeadlines,
+): MonitorAnswer {
+  const missing = unknownTakes.length === 0 ? [] : all.filter(isMissing);
+  const known = missing.length === 0 ? all : all.filter((element) => !isMissing(element));
+  const deadlines = findDeadlines(known, missing);
+  if (typeof deadlines === "string") return deadlines;
+  if (missing.length === 0) return "valid";
+
+  const deadlineOf = (element: Element): number =>
+    Math.min(deadlines.get(element) ?? Number.POSITIVE_INFINITY, Number.MAX_SAFE_INTEGER);
+  const byDeadline = missing.toSorted((a, b) => deadlineOf(a) - deadlineOf(b));
+  const assigned = assignTakes(byDeadline, unknownTakes);
+  const isLate = assigned.some(
+    ({ takeStart }, i) => takeStart > (deadlines.get(byDeadline[i]!) ?? Number.POSITIVE_INFINITY),
+  );
+  if (isLate) return "invalid";
+  return typeof findDeadlines([...known, ...assigned], []) === "string" ? "declined" : "valid";
+}
 
 /** Whether an operation found the object empty while it certainly contained something. */
 export function isEmptyWhileFull(empties: Elements["empties"], held: readonly Span[]): boolean {

@@ -9,32 +9,24 @@
 
 import type { Operation } from "../history/operation.js";
 import {
+  assignTakes,
   collectElements,
   computeSpans,
-  type Element,
   isEmptyWhileFull,
   isInOrder,
+  isMissing,
 } from "./elements.js";
 import type { MonitorAnswer } from "./monitor-answer.js";
 
 export function checkQueue(operations: readonly Operation[]): MonitorAnswer {
-  const isUnknownTake = (op: Operation): boolean => op.f === "dequeue" && op.type !== "ok";
-  const known = collectElements(
-    operations.filter((op) => !isUnknownTake(op)),
-    "enqueue",
-    "dequeue",
-  );
+  const known = collectElements(operations, "enqueue", "dequeue");
   if (known === "invalid" || known === "declined") return known;
 
   // Dequeues of unknown outcome can only have taken elements that nobody returned. The earliest one
   // takes the element that was inside first: no other assignment lets an element leave earlier
   // without keeping an older one longer.
-  const takes = operations.filter(isUnknownTake);
-  const isMissing = ({ takeStart }: Element): boolean => takeStart === Number.POSITIVE_INFINITY;
-  const missing = known.all
-    .filter(isMissing)
-    .sort((a, b) => a.putEnd - b.putEnd)
-    .map((element, i) => ({ ...element, takeStart: takes[i]?.invoked ?? element.takeStart }));
+  const oldestFirst = known.all.filter(isMissing).sort((a, b) => a.putEnd - b.putEnd);
+  const missing = assignTakes(oldestFirst, known.unknownTakes);
   const all = [...known.all.filter((element) => !isMissing(element)), ...missing];
 
   // If b was enqueued after a, the dequeue of b must not end before the dequeue of a begins. So the

@@ -111,7 +111,7 @@ export const maxPriorityQueueModel: Model<State> = createContainer(
 );
 
 /** Numbers come first, by value; everything else is ordered by its canonical text. */
-function isLess(a: Json, b: Json): boolean {
+export function isLess(a: Json, b: Json): boolean {
   const first = toNumber(a);
   const second = toNumber(b);
   if (first !== null) return second === null || first < second;

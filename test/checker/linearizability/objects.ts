@@ -138,10 +138,13 @@ export const SIMULATED: {
 export interface ObjectShape {
   readonly processes: number;
   readonly operations: number;
-  readonly values: number | "distinct";
+  /** The number of different values. Distinct values ascend, and shuffled ones do not. */
+  readonly values: number | "distinct" | "shuffled";
   readonly info: number;
   /** Share of results that are wrong. */
   readonly wrong: number;
+  /** Share of the takes that a container carries out twice, so that it loses an element. */
+  readonly forgotten?: number;
   /** Number of objects, each with its own key. */
   readonly keys?: number;
 }
@@ -171,8 +174,11 @@ export function randomObjectEvents(
   const [open, indefinite]: [Running[], Running[]] = [[], []];
   const results: Json[] = [];
   let [nextProcess, nextValue, left] = [shape.processes, 0, shape.operations];
-  const values = (): number =>
-    shape.values === "distinct" ? ++nextValue : 1 + Math.floor(draw() * shape.values);
+  const values = (): number => {
+    if (shape.values === "distinct") return ++nextValue;
+    if (shape.values === "shuffled") return 1000 * Math.floor(100 * draw()) + ++nextValue;
+    return 1 + Math.floor(draw() * shape.values);
+  };
   const push = (op: Running, type: OpEvent["type"], value: Json): void => {
     const index = events.length;
     events.push({ index, time: index, process: op.process, type, f: op.f, key: op.key, value });
@@ -182,6 +188,8 @@ export function randomObjectEvents(
     op.done = true;
     if (!objects.has(op.key)) objects.set(op.key, make());
     op.result = objects.get(op.key)!(op.f, op.value);
+    const isRepeated = shape.forgotten !== undefined && draw() < shape.forgotten;
+    if (isRepeated && returnsValue(op.f)) objects.get(op.key)!(op.f, op.value);
     // Wrong results of a counter's updates would hide those of its reads. `everyday.test.ts` has
     // them.
     const mayBeWrong = name !== "counter" || op.f === "read";
