@@ -10,7 +10,7 @@ import { findRefusals, RefusingKey } from "./linearizability/refusals.js";
 import { registersIn } from "./linearizability/register-history.js";
 import { RegisterKey } from "./linearizability/register-key.js";
 import { ScannedKeys } from "./linearizability/scanned-keys.js";
-import { effective, isRegisterModel, splitIntoParts } from "./linearizability/split.js";
+import { effective, isRegisterModel, type Part, splitIntoParts } from "./linearizability/split.js";
 import { isRefused } from "./model/answer.js";
 import { isGet, isPut, valueOf } from "./model/kv.js";
 import { builtInName, type Model } from "./model/model.js";
@@ -42,30 +42,31 @@ export function createKeyChecks(
   };
   const initialKeys = [...columnsOf(history).initial.keys()].filter((key) => key !== null);
 
-  const checkObject = (key: string | null, operations: readonly Operation[]): KeyCheck => {
-    const keyModel = modelOf(key);
-    return (
-      (name === "kv" ? checkAsRegister(keyModel, operations) : null) ??
-      new ObjectKey(keyModel, key, operations, checkAsTransactions)
+  const checkObjects = (parts: readonly Part[]): KeyCheck[] => {
+    const registers = name === "kv" ? checkAsRegisters(parts, modelOf) : null;
+    return parts.map(
+      ({ key, operations }) =>
+        registers?.get(key) ?? new ObjectKey(modelOf(key), key, operations, checkAsTransactions),
     );
   };
 
-  if (!isRegisterModel(model)) {
-    return splitIntoParts(model, effective(history, model)).map(({ key, operations }) => {
-      if (name !== "kv" || !operations.some(isScan)) return checkObject(key, operations);
+  // A scan ties the keys together, but each key is also checked by itself. The state of the
+  // key-value model is JSON.
+  const checkScanned = (operations: readonly Operation[]): KeyCheck =>
+    new ScannedKeys(
+      createScannedKv(operations, modelOf as (key: string) => Model, initialKeys),
+      operations,
+      () => checkObjects(projectToKeys(operations, initialKeys)),
+      checkAsTransactions,
+    );
 
-      // A scan ties the keys together, but each key is also checked by itself.
-      const singleKeyChecks = Array.from(projectToKeys(operations, initialKeys), ([one, ofKey]) =>
-        checkObject(one, ofKey),
-      );
-      // The state of the key-value model is JSON.
-      return new ScannedKeys(
-        createScannedKv(operations, modelOf as (key: string) => Model, initialKeys),
-        operations,
-        singleKeyChecks,
-        checkAsTransactions,
-      );
-    });
+  if (!isRegisterModel(model)) {
+    const parts = splitIntoParts(model, effective(history, model));
+    const scanned = name === "kv" ? parts.findIndex((part) => part.operations.some(isScan)) : -1;
+    if (scanned === -1) return checkObjects(parts);
+
+    const others = checkObjects(parts.toSpliced(scanned, 1));
+    return others.toSpliced(scanned, 0, checkScanned(parts[scanned]!.operations));
   }
 
   const refusals = findRefusals(history);
@@ -82,27 +83,40 @@ const WITH_INITIAL = ["register", "cas-register", "kv", "counter", "semaphore"] 
 
 /**
  * A key of a key-value store that is only read and replaced is a register, which has faster
- * algorithms. Returns null for any other key.
+ * algorithms. Returns the checks of those keys.
  */
-function checkAsRegister(model: Model<unknown>, operations: readonly Operation[]): KeyCheck | null {
-  // The state of the key-value model is JSON.
-  const initial = model.init as Json;
+function checkAsRegisters(
+  parts: readonly Part[],
+  modelOf: (key: string | null) => Model<unknown>,
+): ReadonlyMap<string | null, KeyCheck> {
+  const initial = new Map<string | null, Json>();
+  const accesses: Operation[] = [];
+  for (const { key, operations } of parts) {
+    // The state of the key-value model is JSON.
+    const value = modelOf(key).init as Json;
+    if (value === "" || !operations.every(isAccess)) continue;
 
-  // The empty string stands for a missing key, so a key that is given that value is no register.
-  const isAccess = (op: Operation): boolean => {
-    if (isGet(op)) return true;
-    if (isPut(op)) return valueOf(op) !== "";
-    return op.f === "cas" && !isRefused(op) && !casPair(op)!.includes("");
-  };
-  if (initial === "" || !operations.every(isAccess)) return null;
+    if (value !== null) initial.set(key, value);
+    for (const op of operations) accesses.push(toAccess(op));
+  }
 
-  const accesses = operations.map((op) => {
-    if (isGet(op)) {
-      return copyOperation(op, { f: "read", result: op.result === "" ? null : op.result });
-    }
-    return isPut(op)
-      ? copyOperation(op, { f: "write", value: valueOf(op), result: valueOf(op) })
-      : op;
-  });
-  return new RegisterKey(registersIn(columnsFrom(accesses), initial)[0]!);
+  // All keys share one set of columns, because setting those up takes longer than checking a short key.
+  const registers = registersIn({ ...columnsFrom(accesses), initial });
+  return new Map(registers.map((register) => [register.key, new RegisterKey(register)]));
+}
+
+/** The empty string stands for a missing key, so a key that is given that value is no register. */
+function isAccess(op: Operation): boolean {
+  if (isGet(op)) return true;
+  if (isPut(op)) return valueOf(op) !== "";
+  return op.f === "cas" && !isRefused(op) && !casPair(op)!.includes("");
+}
+
+function toAccess(op: Operation): Operation {
+  if (isGet(op)) {
+    return copyOperation(op, { f: "read", result: op.result === "" ? null : op.result });
+  }
+  return isPut(op)
+    ? copyOperation(op, { f: "write", value: valueOf(op), result: valueOf(op) })
+    : op;
 }

@@ -40,6 +40,8 @@ export class Clocks {
   readonly #entries = new Ints(4 * WIDTH);
   /** The bits of a session that lie below the root. */
   readonly #rootShift: number;
+  /** The steps that a look at a branch costs: one for each entry that is in use. */
+  readonly #branchSteps: number;
   /** Room for one unfinished branch on each level. */
   readonly #drafts: Int32Array;
 
@@ -47,6 +49,7 @@ export class Clocks {
   constructor(sessions: Sessions, budget: StepBudget) {
     this.#sessions = sessions;
     this.#budget = budget;
+    this.#branchSteps = Math.min(WIDTH, sessions.processes.length);
     this.#entries.length = WIDTH;
 
     let levels = 1;
@@ -86,9 +89,7 @@ export class Clocks {
   #include(branch: number, node: number, shift: number): number {
     const i = (this.#sessions.session[node]! >> shift) & (WIDTH - 1);
     const changed =
-      shift === 0
-        ? node + 1
-        : this.#include(this.#entries.buffer[branch + i]!, node, shift - BITS);
+      shift === 0 ? node + 1 : this.#include(this.#entries.buffer[branch + i]!, node, shift - BITS);
     const copy = this.#add(this.#entries.buffer, branch);
     this.#entries.buffer[copy + i] = changed;
     return copy;
@@ -98,7 +99,7 @@ export class Clocks {
   covers(clock: Clock, other: Clock, shift = this.#rootShift): boolean {
     if (clock === other || other === EMPTY) return true;
     const entries = this.#entries.buffer;
-    this.#budget.steps += WIDTH;
+    this.#budget.steps += this.#branchSteps;
     for (let i = 0; i < WIDTH; i++) {
       const ours = entries[clock + i]!;
       const theirs = entries[other + i]!;
@@ -126,7 +127,7 @@ export class Clocks {
       isA &&= merged === ofA;
       isB &&= merged === ofB;
     }
-    this.#budget.steps += WIDTH;
+    this.#budget.steps += this.#branchSteps;
 
     // Of two equal branches everybody takes the older one, so that they soon share it.
     if (isA && isB) return Math.min(a, b);
@@ -156,7 +157,7 @@ export class Clocks {
       low: number,
       high: number,
     ): boolean => {
-      this.#budget.steps += WIDTH;
+      this.#budget.steps += this.#branchSteps;
       let end = high;
       for (let i = WIDTH - 1; i >= 0 && low < end; i--) {
         const seen = entries[ours + i]!;
@@ -190,7 +191,7 @@ export class Clocks {
     const { buffer } = entries;
     for (let i = 0; i < WIDTH; i++) buffer[place + i] = source[from + i]!;
     entries.length += WIDTH;
-    this.#budget.steps += WIDTH;
+    this.#budget.steps += this.#branchSteps;
     return place;
   }
 }

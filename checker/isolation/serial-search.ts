@@ -11,9 +11,9 @@ import { countWhile } from "../base/lists.js";
 import { memoize } from "../base/memoize.js";
 import { type Automaton, NO_STEP } from "../linearizability/automaton.js";
 import { Backtracking } from "../linearizability/backtracking.js";
+import { Vectors } from "../model/vectors.js";
 import { type Committed, INITIAL_VERSION, OPEN_END } from "./committed.js";
 import { sortedBy } from "./given-order.js";
-import { Vectors } from "./vectors.js";
 
 interface Transaction {
   /** Its place in the order of invocations. */

@@ -169,7 +169,7 @@ export class ModelAutomaton<State> implements Automaton {
   }
 
   get weight(): number {
-    return this.#size.units;
+    return this.#size.units + (this.#model.weigh?.() ?? 0);
   }
 
   stateOf(state: number): State | undefined {

@@ -1,6 +1,6 @@
 /**
- * Checks the keys that scans cover. Each key is first checked by itself, with the scans as reads of
- * that key, because most wrong scans are wrong about a single key, and a key alone has much faster
+ * Checks the keys that scans cover. Unless a short search finds an order of all of them, each key is
+ * first checked by itself, with the scans as reads of that key, because most wrong scans are wrong about a single key, and a key alone has much faster
  * algorithms. The check of a single key can only prove a violation. A scan must also see all its
  * keys at the same moment, which only the search of the whole object decides.
  */
@@ -14,24 +14,34 @@ import type { Counterexample } from "./details.js";
 import type { KeyCheck } from "./key-check.js";
 import { type CreateSecondCheck, ObjectKey } from "./object-key.js";
 
+/** For each operation, the steps of the short search. Most correct stores need fewer than half. */
+const QUICK_STEPS = 10;
+
 export class ScannedKeys extends ObjectKey {
   readonly #operations: readonly Operation[];
   /** A scan whose rows do not fit its own request. */
   readonly #impossible: Operation | undefined;
   /** The checks of single keys that have not found an order. */
-  #singles: readonly KeyCheck[];
+  #singles: readonly KeyCheck[] = [];
 
-  /** `singles` are the checks of the operations that `projectToKeys` returns. */
+  /** `createSingles` returns the checks of the operations that `projectToKeys` returns. */
   constructor(
     model: Model<unknown>,
     operations: readonly Operation[],
-    singles: readonly KeyCheck[],
+    createSingles: () => readonly KeyCheck[],
     createSecond: CreateSecondCheck,
   ) {
     super(model, null, operations, createSecond);
     this.#operations = operations;
     this.#impossible = operations.find((op) => isScan(op) && findScanError(op) !== null);
-    this.#singles = singles;
+
+    const hasOrder = () => this.findOrder(QUICK_STEPS * operations.length) !== null;
+    if (this.isOpen && this.#impossible === undefined && hasOrder()) {
+      this.answer = "valid";
+      this.isOpen = false;
+      return;
+    }
+    this.#singles = createSingles();
     this.#collectAnswers();
   }
 

@@ -73,6 +73,8 @@ export interface Model<State = Json> {
   equal?(a: State, b: State): boolean;
   /** A hash that is the same for states that are `equal`. */
   hash?(state: State): string | number;
+  /** The memory that the model holds for its states, in units of 4 bytes. Default: none. */
+  weigh?(): number;
   /** The state as explanations show it. Default: as it is. */
   show?(this: void, state: State): Json;
   /**

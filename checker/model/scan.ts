@@ -6,7 +6,7 @@
 import { isArray } from "../base/json.js";
 import { addTo } from "../base/lists.js";
 import { memoize } from "../base/memoize.js";
-import { canonical } from "../history/canonical.js";
+import { canonical, Interner } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import { copyOperation, endOf, type Operation } from "../history/operation.js";
 import type { Pattern } from "../pattern.js";
@@ -21,9 +21,13 @@ import {
   type Row,
 } from "./predicate.js";
 import { answerOf, MODEL_OPERATIONS, signatureOf } from "./signatures.js";
+import { Vectors } from "./vectors.js";
 
-/** The value of each key, or null if it is missing. A key's number is its place in sorted order. */
-type State = readonly Json[];
+/**
+ * The number of a vector, so that a step does not copy all keys. A key's entry is at its place in
+ * sorted order, and is the number of its value, or 0 if it is missing.
+ */
+type State = number;
 
 export const isScan = ({ f }: Operation): boolean => f === "scan";
 
@@ -78,7 +82,7 @@ const listElements = (op: Operation): readonly string[] =>
 export function projectToKeys(
   operations: readonly Operation[],
   initialKeys: readonly string[],
-): ReadonlyMap<string | null, readonly Operation[]> {
+): { readonly key: string | null; readonly operations: readonly Operation[] }[] {
   const named = operations.filter((op) => isScan(op) || op.key !== null);
   const listKeys = indexKeys(new Set([...initialKeys, ...named.flatMap(listElements)]));
 
@@ -95,7 +99,7 @@ export function projectToKeys(
       addTo(byKey, key, copyOperation(op, { f: "get", key, value: null, result }));
     }
   }
-  return byKey;
+  return Array.from(byKey, ([key, ofKey]) => ({ key, operations: ofKey }));
 }
 
 /**
@@ -112,6 +116,13 @@ export function createScannedKv(
   const listKeys = indexKeys(keys);
   const kv = modelOf("");
   const init = keys.map((key) => modelOf(key).init);
+
+  const vectors = new Vectors(keys.length);
+  const values = new Interner();
+  values.intern(null);
+  const read = (state: State, number: number): Json => values.values[vectors.get(state, number)]!;
+  const write = (state: State, value: Json, number: number): State =>
+    vectors.with(state, number, values.intern(value));
 
   // What a scan with a limit selects depends on all of its rows, also after `restrict` has removed
   // some.
@@ -185,25 +196,27 @@ export function createScannedKv(
 
   return markBuiltIn({
     name: "scanned kv",
-    init,
+    init: init.reduce<State>((state, value, i) => (value === null ? state : write(state, value, i)), 0),
     operations: MODEL_OPERATIONS.kv,
     step(state, op) {
       if (isScan(op)) {
         const isAnswer = listRequired(op)?.every(({ number, value }) =>
-          isSameValue(state[number]!, value),
+          isSameValue(read(state, number), value),
         );
         return op.type !== "ok" || isAnswer === true ? state : INCONSISTENT;
       }
 
       const number = numbers.get(op.key!)!;
-      const after = kv.step(state[number]!, op);
+      const before = read(state, number);
+      const after = kv.step(before, op);
       if (after === INCONSISTENT) return after;
-      return after === state[number] ? state : state.with(number, after);
+      return after === before ? state : write(state, after, number);
     },
+    weigh: () => vectors.weight,
     registers: { initial: new Map(keys.map((key, number) => [key, init[number]!])), listSteps },
     show: (state) =>
       Object.fromEntries(
-        keys.map((key, number) => [key, state[number]!]).filter(([, value]) => value !== null),
+        keys.map((key, number) => [key, read(state, number)]).filter(([, value]) => value !== null),
       ),
     effect: (op) => (kv.effect(op) === "read" ? "read" : "update"),
     replacesKey: (op) => kv.effect(op) === "blind",

@@ -8,7 +8,7 @@
  */
 
 import { Ints } from "../history/growable.js";
-import { mixHash } from "../model/state.js";
+import { mixHash } from "./state.js";
 
 export class Vectors {
   /** The bit of an index that chooses the child of the root. */

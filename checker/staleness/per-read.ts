@@ -15,7 +15,6 @@
  */
 
 import { countBelow } from "../base/lists.js";
-import { memoize } from "../base/memoize.js";
 import { INITIAL_ID, type Register } from "../history/registers.js";
 
 /** In `overwriter`: no write proves the read stale. */
@@ -69,13 +68,9 @@ interface BoundOptions {
   readonly readsProve: boolean;
 }
 
-/**
- * The bounds for an atomic register. They are cached, because both the count of stale reads and the
- * list of missed writes need them.
- */
-export const computeReadBounds = memoize((register: Register) =>
-  computeBounds(register, { readsProve: true }),
-);
+/** The bounds for an atomic register. */
+export const computeReadBounds = (register: Register): ReadBounds =>
+  computeBounds(register, { readsProve: true });
 
 /** Computes the bounds of every read of the register. */
 export const computeBounds = (register: Register, { readsProve }: BoundOptions): ReadBounds => {

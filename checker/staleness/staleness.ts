@@ -17,8 +17,8 @@ import {
   type History,
   type Operation,
 } from "../history/operation.js";
-import { columnsOf } from "../history/operation-columns.js";
-import { type Register, registersOf } from "../history/registers.js";
+import { columnsOf, type OperationColumns } from "../history/operation-columns.js";
+import { createRegisters, type Register } from "../history/registers.js";
 import { valueRead, valueWritten } from "../model/register.js";
 import { quantile, sortNumbers } from "../quantile.js";
 import { listTrials, markLoad } from "../run/run-record.js";
@@ -51,7 +51,7 @@ const WORST_MAX = 1000;
  * The bounds are per-read lower bounds of k and Δ as defined by Golab, Li and Shah, PODC 2011.
  */
 export const checkStaleness = (history: History): CheckResult<StalenessDetails> => {
-  const registers = registersOf(history);
+  const trialStarts = listTrials(history).map(({ from }) => from);
   const tally: Tally = {
     reads: 0,
     compares: 0,
@@ -61,11 +61,12 @@ export const checkStaleness = (history: History): CheckResult<StalenessDetails> 
     inversions: 0,
     unwritten: null,
     found: [],
-    trials: listTrials(history).map(() => ({ reads: 0, stale: 0 })),
+    trials: trialStarts.map(() => ({ reads: 0, stale: 0 })),
   };
-  for (const register of registers) {
-    if (register.isForeign) tally.ambiguous += register.reads.length;
-    else judgeReads(register, tally, history);
+  const context = { columns: columnsOf(history), isLoad: markLoad(history), trialStarts };
+  for (const register of createRegisters(history)) {
+    if (register.isForeign) tally.ambiguous += register.returned.length;
+    else if (register.returned.length > 0) judgeReads(register, tally, context);
   }
 
   tally.found.sort(
@@ -111,11 +112,20 @@ interface Tally {
   readonly trials: { reads: number; stale: number }[];
 }
 
+/** What the reads of all registers share. */
+interface Context {
+  readonly columns: OperationColumns;
+  readonly isLoad: Uint8Array;
+  readonly trialStarts: readonly number[];
+}
+
 /** Adds the reads of one register to the tally. */
-const judgeReads = (register: Register, tally: Tally, history: History): void => {
-  const isLoad = markLoad(history);
-  const { f, names, invoked } = columnsOf(history);
-  const starts = listTrials(history).map(({ from }) => from);
+const judgeReads = (
+  register: Register,
+  tally: Tally,
+  { columns, isLoad, trialStarts }: Context,
+): void => {
+  const { f, names, invoked } = columns;
   const bounds = computeReadBounds(register);
 
   for (let i = 0; i < bounds.overwriter.length; i++) {
@@ -128,10 +138,10 @@ const judgeReads = (register: Register, tally: Tally, history: History): void =>
 
     const row = register.readSpans.rows[i]!;
     const isStale = bounds.missed[i] !== FRESH;
-    const trial = tally.trials[Math.max(0, countBelow(starts, invoked[row]!) - 1)]!;
+    const trial = tally.trials[Math.max(0, countBelow(trialStarts, invoked[row]!) - 1)]!;
     trial.reads++;
     trial.stale += Number(isStale);
-    if (isStale) tally.found.push(describeStaleRead(register, bounds, i));
+    if (isStale) tally.found.push(describeStaleRead(register, { bounds, columns }, i));
 
     // The many reads after a trial, when nothing is written, would lower the share of stale ones.
     if (isLoad[row] === 0) {
@@ -162,9 +172,13 @@ function scoreStaleReads({ found, reads, compares, readBacks }: Tally): Row {
   return { detail, count: found.length, among, total: reads };
 }
 
-const describeStaleRead = (register: Register, bounds: ReadBounds, i: number): ProvenStaleRead => {
-  const read = register.reads[i]!;
-  const overwriter = register.writes[bounds.missed[i]!]!;
+const describeStaleRead = (
+  { readSpans, writeSpans }: Register,
+  { bounds, columns }: { readonly bounds: ReadBounds; readonly columns: OperationColumns },
+  i: number,
+): ProvenStaleRead => {
+  const read = columns.operation(readSpans.rows[i]!);
+  const overwriter = columns.operation(writeSpans.rows[bounds.missed[i]!]!);
   const source = bounds.inPlaceBy[i]!;
   const overwrittenNs = overwriter.completedTime ?? read.invokedTime;
   const stale: StaleRead = {
@@ -180,7 +194,7 @@ const describeStaleRead = (register: Register, bounds: ReadBounds, i: number): P
     stale,
     read,
     overwriter,
-    valueProof: source === NOBODY ? null : register.operation(source),
+    valueProof: source === NOBODY ? null : columns.operation(source),
   };
 };
 
