@@ -8,6 +8,19 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { repoRoot } from "../cli/kvtest.js";
 
+test("every workload and model gets the verdict that its history deserves", () => {
+  const main = join(repoRoot, "test/bench/checkers/main.ts");
+  const words = ["jiti", main, "--sizes", "3000", "--variants", "valid", "invalid", "timeouts"];
+  const { status, stdout } = spawnSync("npx", words, { encoding: "utf8" });
+  const rows = stdout.trim().split("\n").slice(1);
+  const isRight = (row: string): boolean =>
+    /  (?:(?:valid|timeouts) .* 3,000  valid|invalid .* 3,000  invalid) /.test(row);
+
+  expect(status).toBe(0);
+  expect(rows.length).toBeGreaterThan(100);
+  expect(rows.filter((row) => !isRight(row))).toEqual([]);
+});
+
 test.each([
   ["harness", "1", "1000"],
   ["link", "1", "1", "50"],
