@@ -36,6 +36,7 @@ const BUNDLED = [
   "es-toolkit",
   "execa",
   "pino",
+  "undici",
   "vega",
   "vega-interpreter",
   "vega-lite",

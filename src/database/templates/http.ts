@@ -1,13 +1,14 @@
 /** Request templates for HTTP. */
 
-import { Agent, request as startRequest } from "node:http";
 import * as z from "zod";
+import { memoize } from "../../../checker/base/memoize.js";
 import { errorMessage } from "../../../checker/base/text.js";
 import type { Exchange, Reply } from "../../core/client.js";
 import type { Address } from "../../core/endpoint.js";
 import type { Parsed } from "../../core/fields.js";
 import { DefiniteError } from "../database-client.js";
 import { openSocket, type TlsSettings } from "../tls.js";
+import { openHttp } from "./http-connection.js";
 import {
   encodeOperands,
   fillJson,
@@ -17,9 +18,7 @@ import {
   type Operands,
   type Operation,
   type Protocol,
-  type ReceivedReply,
   type ReplyRules,
-  ReplyTooLarge,
   type Requests,
   replyRules,
   requestHeaders,
@@ -117,10 +116,7 @@ export const httpTemplate: z.ZodType<HttpTemplate> = z.strictObject({
   ...templateFields,
 });
 
-const NO_CONTENT = 204;
 const FORM = "application/x-www-form-urlencoded";
-/** The statuses of redirects. 303 is left out, because it follows a request that was executed. */
-const REDIRECTS = [301, 302, 307, 308];
 
 export const HTTP: Protocol<HttpTemplate> = {
   packages: [],
@@ -128,7 +124,8 @@ export const HTTP: Protocol<HttpTemplate> = {
     const spec = addDefaults(f, template);
     const { body = "", headers = {} } = spec;
     const [path = "", query = ""] = spec.path.split(/\?(.*)/);
-    const isForm = buildRequest(spec, {}).headers["content-type"]?.startsWith(FORM) === true;
+    const isForm =
+      buildRequest(describeBody(spec), {}).headers["content-type"]?.startsWith(FORM) === true;
     const plainEncoding = isForm ? "form" : "text";
     return [
       ["path", path, "path"],
@@ -137,7 +134,7 @@ export const HTTP: Protocol<HttpTemplate> = {
       ["body", body, isJsonTemplate(body) ? "json" : plainEncoding],
     ];
   },
-  buildRequest: (f, spec, operands) => buildRequest(addDefaults(f, spec), operands),
+  buildRequest: (f, spec, operands) => buildRequest(prepare(spec)(f), operands),
   findTransaction({ transaction }) {
     if (transaction === undefined) return null;
 
@@ -151,48 +148,53 @@ export const HTTP: Protocol<HttpTemplate> = {
           fillJson(transaction[f]!, encodeOperands({ base64 }, { key, value })),
         );
         const withSteps = body.replace(STEPS, () => texts.join());
-        return buildRequest({ method: "POST", ...transaction, body: withSteps }, ids);
+        return buildRequest({ method: "POST", ...transaction, body: withSteps, isJson: true }, ids);
       },
     };
   },
   open(at, { greet }, { tls }) {
-    const agent = new Agent({ keepAlive: true, maxSockets: 1 });
-    agent.createConnection = () => openSocket(at, tls);
-    // These requests need no signal, because their connection is closed when they time out.
-    const target = { host: at.host, port: at.port, agent };
+    // The requests need no signal, because their connection is closed when they time out.
+    const connection = openHttp(at, () => openSocket(at, tls));
+    if (greet === undefined) return connection;
+
     let isGreeted = false;
     return {
       async send(request, limits) {
-        if (greet !== undefined && !isGreeted) {
-          await sendRequest(buildRequest({ path: greet }, {}), target, limits).catch(
-            (error: unknown) => {
-              throw new DefiniteError("unreachable", errorMessage(error));
-            },
-          );
+        if (!isGreeted) {
+          const greeting = buildRequest(describeBody({ path: greet }), {});
+          await connection.send(greeting, limits).catch((error: unknown) => {
+            throw new DefiniteError("unreachable", errorMessage(error));
+          });
         }
         isGreeted = false;
-        const reply = await sendRequest(request, target, limits);
+        const reply = await connection.send(request, limits);
         isGreeted = true;
         return reply;
       },
-      close: () => agent.destroy(),
+      close: () => connection.close(),
     };
   },
 };
 
 /** Sends one request on a new connection. */
-export function fetchReply(
+export async function fetchReply(
   spec: HttpRequest,
   { host, port }: Address,
   { tls, ...limits }: Limits & { readonly tls?: TlsSettings },
 ): Promise<Reply> {
-  const agent = new Agent();
-  agent.createConnection = () => openSocket({ host, port }, tls);
-  return sendRequest(
-    buildRequest(spec, {}),
-    { host, port, agent, signal: limits.signal },
-    limits,
-  ).finally(() => agent.destroy());
+  const { signal } = limits;
+  signal.throwIfAborted();
+  const connection = openHttp({ host, port }, () => openSocket({ host, port }, tls));
+  const close = (): void => connection.close();
+  signal.addEventListener("abort", close);
+  try {
+    return await connection.send(buildRequest(describeBody(spec), {}), limits);
+  } catch (error) {
+    throw signal.aborted ? signal.reason : error;
+  } finally {
+    signal.removeEventListener("abort", close);
+    close();
+  }
 }
 
 /** The request with its default method and body. */
@@ -215,71 +217,35 @@ export function addDefaults(
   return { method: f === "delete" ? "DELETE" : "GET", ...spec };
 }
 
-function buildRequest(spec: HttpRequest, operands: Operands): Exchange["request"] {
+/** A template that says whether its body is JSON. */
+type PreparedRequest = HttpRequest & { readonly isJson: boolean };
+
+const describeBody = (spec: HttpRequest): PreparedRequest => ({
+  ...spec,
+  isJson: isJsonTemplate(spec.body ?? ""),
+});
+
+/** Finding the defaults and the kind of the body takes longer than filling in a template. */
+const prepare = memoize((spec: HttpRequest) => {
+  const prepared: { [f in Operation]?: PreparedRequest } = {};
+  return (f: Operation): PreparedRequest => (prepared[f] ??= describeBody(addDefaults(f, spec)));
+});
+
+function buildRequest(spec: PreparedRequest, operands: Operands): Exchange["request"] {
   const fill = (text: string, encode: (text: string) => string): string =>
     fillText(text, operands, encode);
-  const headers = Object.fromEntries(
-    Object.entries(spec.headers ?? {}).map(([name, value]) => [
-      name.toLowerCase(),
-      fill(value, String),
-    ]),
-  );
+  const method = spec.method?.toUpperCase() ?? "GET";
+  const path = fill(spec.path, encodeURIComponent);
+  const headers: { [name: string]: string } = {};
+  for (const name in spec.headers) headers[name.toLowerCase()] = fill(spec.headers[name]!, String);
 
-  const request = {
-    method: spec.method?.toUpperCase() ?? "GET",
-    path: fill(spec.path, encodeURIComponent),
-    headers,
-  };
-  const { body = "" } = spec;
-  if (body === "") return { ...request, body };
+  const { body = "", isJson } = spec;
+  if (body === "") return { method, path, headers, body };
 
-  const isJson = isJsonTemplate(body);
   const plainType = /^[\w{}.-]+=/.test(body) ? FORM : "text/plain";
-  const type = headers["content-type"] ?? (isJson ? "application/json" : plainType);
-  return {
-    ...request,
-    headers: { ...headers, "content-type": type },
-    body: isJson
-      ? fillJson(body, operands)
-      : fill(body, type.startsWith(FORM) ? encodeURIComponent : String),
-  };
-}
-
-function sendRequest(
-  { method, path, headers, body }: Exchange["request"],
-  { host, port, agent, signal }: Address & { readonly agent: Agent; readonly signal?: AbortSignal },
-  limits: Limits,
-): Promise<ReceivedReply> {
-  return new Promise((resolve, reject) => {
-    const length = body === "" ? {} : { "content-length": Buffer.byteLength(body) };
-    const options = { host, port, agent, signal, method, path, headers: { ...headers, ...length } };
-    const sent = startRequest(options, (response) => {
-      const chunks: Buffer[] = [];
-      let bytes = 0;
-      response.on("data", (chunk: Buffer) => {
-        bytes += chunk.length;
-        chunks.push(chunk);
-        if (bytes <= limits.bytesMax) return;
-        reject(new ReplyTooLarge(limits, response.statusCode));
-        sent.destroy();
-      });
-      response.on("end", () => {
-        const {
-          statusCode: status = 0,
-          headers: { location, "content-length": stated, "transfer-encoding": chunked },
-        } = response;
-        const hasKnownEnd = stated !== undefined || chunked !== undefined || status === NO_CONTENT;
-        resolve({
-          status,
-          text: Buffer.concat(chunks).toString(),
-          headers: response.headers,
-          ...(!hasKnownEnd && { mayBeCut: true }),
-          ...(REDIRECTS.includes(status) && { location }),
-        });
-      });
-      response.on("error", reject);
-    });
-    sent.on("error", reject);
-    sent.end(body);
-  });
+  const type = (headers["content-type"] ??= isJson ? "application/json" : plainType);
+  const filled = isJson
+    ? fillJson(body, operands)
+    : fill(body, type.startsWith(FORM) ? encodeURIComponent : String);
+  return { method, path, headers, body: filled };
 }
