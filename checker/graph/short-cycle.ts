@@ -36,25 +36,27 @@ export const shortCycle = (graph: Digraph): readonly number[] => {
   return best ?? [];
 };
 
+const UNVISITED = -1;
+
 /** Finds a shortest cycle through `origin` by a breadth-first search within its component. */
 const cycleThrough = (
   { start, to }: Digraph,
   origin: number,
   componentOf: Int32Array,
 ): readonly number[] => {
-  const parent = new Map<number, number>();
+  const parent = new Int32Array(componentOf.length).fill(UNVISITED);
   const queue = [origin];
   for (const node of queue) {
     for (let edge = start[node]!; edge < start[node + 1]!; edge++) {
       const next = to[edge]!;
       if (next === origin) {
         const path = [node];
-        while (path.at(-1) !== origin) path.push(parent.get(path.at(-1)!)!);
+        while (path.at(-1) !== origin) path.push(parent[path.at(-1)!]!);
         return path.reverse();
       }
 
-      if (componentOf[next] !== componentOf[origin] || parent.has(next)) continue;
-      parent.set(next, node);
+      if (componentOf[next] !== componentOf[origin] || parent[next] !== UNVISITED) continue;
+      parent[next] = node;
       queue.push(next);
     }
   }

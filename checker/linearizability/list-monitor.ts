@@ -9,7 +9,9 @@
 
 import { isArray } from "../base/json.js";
 import { canonical, Interner } from "../history/canonical.js";
+import type { Json } from "../history/event.js";
 import { endOf, type Operation } from "../history/operation.js";
+import { isSameValue } from "../model/answer.js";
 import { isInOrder, type Ranked } from "./elements.js";
 import type { MonitorAnswer } from "./monitor-answer.js";
 
@@ -20,14 +22,18 @@ const rankOfRead = (length: number): number => 2 * length;
 
 export function checkList(operations: readonly Operation[]): MonitorAnswer {
   const reads = operations.filter(({ f, type }) => f === "read" && type === "ok");
-  const lists = reads.map(({ result }) => (isArray(result) ? result : []).map(canonical));
-  const longest = lists.reduce<readonly string[]>(
+  const lists = reads.map(({ result }) => (isArray(result) ? result : []));
+  const whole = lists.reduce<readonly Json[]>(
     (most, list) => (list.length > most.length ? list : most),
     [],
   );
 
   // Every list must be a beginning of the longest one.
-  if (lists.some((list) => list.some((element, i) => element !== longest[i]))) return "invalid";
+  const isBeginning = (list: readonly Json[]) =>
+    list.every((one, i) => isSameValue(one, whole[i]!));
+  if (!lists.every(isBeginning)) return "invalid";
+
+  const longest = whole.map(canonical);
   const ranks = new Map(longest.map((element, i) => [element, rankOfAppend(i)]));
   const hasRepeatedElement = ranks.size < longest.length;
   if (hasRepeatedElement) return "declined";

@@ -5,13 +5,15 @@
  */
 
 import { isArray } from "../base/json.js";
+import { lookUp } from "../base/lists.js";
 import { memoize } from "../base/memoize.js";
 import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import { copyOperation, type Operation } from "../history/operation.js";
 import { describeOtherSteps, repeatsSteps } from "../history/transaction-columns.js";
 import { isSameValue, operationIdentity } from "./answer.js";
-import { INCONSISTENT, type Model, type RegisterStep } from "./model.js";
+import { createKeyStates } from "./key-states.js";
+import { INCONSISTENT, type Model, markBuiltIn, type RegisterStep } from "./model.js";
 import { isPredicateStep, isReadStep, isWriteStep, MODEL_OPERATIONS } from "./signatures.js";
 
 /** Values by key. A missing key holds null. */
@@ -21,17 +23,20 @@ export const createMultiRegister = (initial: State): Model<State> => ({
   name: "multi-register",
   init: initial,
   operations: MODEL_OPERATIONS["multi-register"],
-  step(state, op) {
-    let after = state;
-    for (const { write, key, value } of listSteps(op)) {
-      const isPresent = Object.hasOwn(after, key);
-      if (write) {
-        after = isPresent ? { ...after, [key]: value } : sortKeys({ ...after, [key]: value });
-      } else if (!isSameValue(isPresent ? after[key]! : null, value)) {
-        return INCONSISTENT;
-      }
-    }
-    return after;
+  step: createStep(
+    (state, key) => lookUp(state, key) ?? null,
+    (state, key, value) =>
+      Object.hasOwn(state, key) ? { ...state, [key]: value } : sortKeys({ ...state, [key]: value }),
+  ),
+  // Once all keys are known, a step need not copy them.
+  prepare(operations) {
+    const named = operations.flatMap((op) => listSteps(op).map(({ key }) => key));
+    const keys = [...new Set([...Object.keys(initial), ...named])].sort();
+    const values = new Map(keys.map((key) => [key, lookUp(initial, key) ?? null]));
+    const { read, write, ...states } = createKeyStates(values);
+    const step = createStep(read, write);
+    const model = { ...createMultiRegister(initial), ...states, step, prepare: undefined };
+    return { model: markBuiltIn<unknown>(model), operations };
   },
   registers: { initial: new Map(Object.entries(initial)), listSteps: parseMicroOperations },
   effect: (op) => (hasWrite(op) ? "update" : "read"),
@@ -60,6 +65,20 @@ export const createMultiRegister = (initial: State): Model<State> => ({
       : null;
   },
 });
+
+function createStep<Values>(
+  read: (state: Values, key: string) => Json,
+  write: (state: Values, key: string, value: Json) => Values,
+): Model<Values>["step"] {
+  return (state, op) => {
+    let after = state;
+    for (const step of listSteps(op)) {
+      if (step.write) after = write(after, step.key, step.value);
+      else if (!isSameValue(read(after, step.key), step.value)) return INCONSISTENT;
+    }
+    return after;
+  };
+}
 
 /**
  * The reads and writes of a transaction; only its writes if the outcome is unknown. null if the

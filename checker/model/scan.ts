@@ -6,11 +6,12 @@
 import { isArray } from "../base/json.js";
 import { addTo } from "../base/lists.js";
 import { memoize } from "../base/memoize.js";
-import { canonical, Interner } from "../history/canonical.js";
+import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import { copyOperation, endOf, type Operation } from "../history/operation.js";
 import type { Pattern } from "../pattern.js";
 import { isSameValue, operationIdentity } from "./answer.js";
+import { createKeyStates } from "./key-states.js";
 import { INCONSISTENT, type Model, markBuiltIn, type RegisterStep } from "./model.js";
 import {
   findImpossibleRows,
@@ -21,13 +22,6 @@ import {
   type Row,
 } from "./predicate.js";
 import { answerOf, MODEL_OPERATIONS, signatureOf } from "./signatures.js";
-import { Vectors } from "./vectors.js";
-
-/**
- * The number of a vector, so that a step does not copy all keys. A key's entry is at its place in
- * sorted order, and is the number of its value, or 0 if it is missing.
- */
-type State = number;
 
 export const isScan = ({ f }: Operation): boolean => f === "scan";
 
@@ -110,30 +104,24 @@ export function createScannedKv(
   operations: readonly Operation[],
   modelOf: (key: string) => Model,
   initialKeys: readonly string[],
-): Model<State> {
+): Model<number> {
   const keys = [...new Set([...initialKeys, ...operations.flatMap(listElements)])].sort();
-  const numbers = new Map(keys.map((key, number) => [key, number]));
   const listKeys = indexKeys(keys);
   const kv = modelOf("");
-  const init = keys.map((key) => modelOf(key).init);
-
-  const vectors = new Vectors(keys.length);
-  const values = new Interner();
-  values.intern(null);
-  const read = (state: State, number: number): Json => values.values[vectors.get(state, number)]!;
-  const write = (state: State, value: Json, number: number): State =>
-    vectors.with(state, number, values.intern(value));
+  const initial = new Map(keys.map((key) => [key, modelOf(key).init]));
+  const { read, write, ...states } = createKeyStates(initial);
 
   // What a scan with a limit selects depends on all of its rows, also after `restrict` has removed
   // some.
   const originals = new Map(operations.filter(isScan).map((scan) => [scan.invoked, scan]));
 
-  // The values that a scan requires, by the numbers of their keys. Null if it returned a row twice,
-  // or one that it does not select.
-  const listRequired = memoize((scan: Operation) => {
+  // The reads of which a scan consists. Null if it returned a row twice, or one that it does not
+  // select.
+  const listRequired = memoize((scan: Operation): readonly RegisterStep[] | null => {
     const returned = new Map(rowsOf(scan));
     const required = listKeys(originals.get(scan.invoked)!).map((key) => ({
-      number: numbers.get(key)!,
+      write: false,
+      key,
       value: returned.get(key) ?? null,
     }));
     const selectedRows = required.filter(({ value }) => value !== null).length;
@@ -146,13 +134,7 @@ export function createScannedKv(
   };
 
   const listSteps = (op: Operation): readonly RegisterStep[] | null => {
-    if (isScan(op)) {
-      const required = listRequired(op);
-      return (
-        required &&
-        required.map(({ number, value }) => ({ write: false, key: keys[number]!, value }))
-      );
-    }
+    if (isScan(op)) return listRequired(op);
 
     const key = op.key!;
     if (kv.effect(op) === "blind") {
@@ -175,49 +157,44 @@ export function createScannedKv(
     const updated = new Set(part.filter(isUpdate).map(({ key }) => key));
 
     // A get returns the empty text for a missing key.
-    const nameRow = (key: string | null, value: Json): string =>
-      canonical([key, value === "" ? null : value]);
-    const seen = new Set<string>();
+    const nameValue = (value: Json): string => canonical(value === "" ? null : value);
+    const unseen = new Map<string | null, Set<string>>();
+    const valueOf = ({ f, value }: Operation): string => nameValue(f === "delete" ? null : value);
+    for (const op of uncertain.filter(({ key }) => !updated.has(key))) {
+      unseen.set(op.key, (unseen.get(op.key) ?? new Set()).add(valueOf(op)));
+    }
+
+    const see = (key: string | null, value: Json) => unseen.get(key)?.delete(nameValue(value));
     for (const op of part) {
       if (isScan(op)) {
-        for (const { number, value } of listRequired(op) ?? []) {
-          seen.add(nameRow(keys[number]!, value));
-        }
+        for (const { key, value } of listRequired(op) ?? []) see(key, value);
       } else if (answerOf(op.f) === "value") {
-        seen.add(nameRow(op.key, op.result));
+        see(op.key, op.result);
       }
     }
 
-    const isSeen = ({ f, key, value }: Operation): boolean =>
-      updated.has(key) || seen.has(nameRow(key, f === "delete" ? null : value));
-    const unseen = new Set(uncertain.filter((op) => !isSeen(op)));
-    return part.filter((op) => !unseen.has(op));
+    const dropped = new Set(uncertain.filter((op) => unseen.get(op.key)?.has(valueOf(op))));
+    return part.filter((op) => !dropped.has(op));
   };
 
   return markBuiltIn({
     name: "scanned kv",
-    init: init.reduce<State>((state, value, i) => (value === null ? state : write(state, value, i)), 0),
+    ...states,
     operations: MODEL_OPERATIONS.kv,
     step(state, op) {
       if (isScan(op)) {
-        const isAnswer = listRequired(op)?.every(({ number, value }) =>
-          isSameValue(read(state, number), value),
+        const isAnswer = listRequired(op)?.every(({ key, value }) =>
+          isSameValue(read(state, key), value),
         );
         return op.type !== "ok" || isAnswer === true ? state : INCONSISTENT;
       }
 
-      const number = numbers.get(op.key!)!;
-      const before = read(state, number);
+      const before = read(state, op.key!);
       const after = kv.step(before, op);
       if (after === INCONSISTENT) return after;
-      return after === before ? state : write(state, after, number);
+      return after === before ? state : write(state, op.key!, after);
     },
-    weigh: () => vectors.weight,
-    registers: { initial: new Map(keys.map((key, number) => [key, init[number]!])), listSteps },
-    show: (state) =>
-      Object.fromEntries(
-        keys.map((key, number) => [key, read(state, number)]).filter(([, value]) => value !== null),
-      ),
+    registers: { initial, listSteps },
     effect: (op) => (kv.effect(op) === "read" ? "read" : "update"),
     replacesKey: (op) => kv.effect(op) === "blind",
     prepare: (part) => ({ operations: dropUnseenWrites(part) }),
@@ -225,7 +202,7 @@ export function createScannedKv(
       isScan(op) ? `${op.invoked}` : `${JSON.stringify(op.key)} ${operationIdentity(op)}`,
     // A counterexample can leave out keys only if all begin empty. Without its operations, a key
     // would otherwise keep its initial value, which the scans would have to return.
-    ...(init.every((value) => value === null) ? { elements: listElements, restrict } : {}),
+    ...(states.init === 0 ? { elements: listElements, restrict } : {}),
     problem: () => null,
   });
 }
