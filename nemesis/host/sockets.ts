@@ -66,6 +66,19 @@ export async function listListeners(pid: number): Promise<readonly Address[]> {
 }
 
 /**
+ * The number of TCP sockets in the network namespace of a process that are not connected: listeners,
+ * and those that are just being opened or closed. The kernel has these figures at hand.
+ */
+export function countUnconnected(pid: number): number {
+  const inUse = ["", "6"].map((version) =>
+    Number(/^TCP6?: inuse (\d+)/m.exec(readText(`/proc/${pid}/net/sockstat${version}`))?.[1] ?? 0),
+  );
+  // The ninth number of this line is CurrEstab.
+  const [, connected] = /^Tcp:(?: -?\d+){8} (\d+)/m.exec(readText(`/proc/${pid}/net/snmp`)) ?? [];
+  return inUse[0]! + inUse[1]! - Number(connected);
+}
+
+/**
  * The TCP sockets of one version of IP in the network namespace of a process. Empty if the process
  * has ended.
  */

@@ -11,8 +11,9 @@
  */
 
 import { setTimeout as sleep } from "node:timers/promises";
-import { ANY_HOST, listListeners } from "../host/sockets.js";
+import { ANY_HOST, countUnconnected, listListeners } from "../host/sockets.js";
 import { CLIENTS, type NodeName } from "../system.js";
+import type { Address } from "./endpoint.js";
 import type { InterceptedNode, Links } from "./relay.js";
 
 interface AddressTranslationOptions {
@@ -82,8 +83,14 @@ export class AddressTranslation {
     const intervalMs = this.#watches.has(name) ? RESTARTED_INTERVAL_MS : STARTED_INTERVAL_MS;
     const isCurrent = (): boolean => !this.#isClosed && this.#watches.get(name) === look;
     const look = async (): Promise<void> => {
+      const { pid } = nodes[index]!;
+      let open: readonly Address[] = [];
       while (remainingMs > 0 && isCurrent()) {
-        for (const { host, port } of await listListeners(nodes[index]!.pid)) {
+        // Listing the sockets is slow, so it waits for a sign that there is a new listener. The last
+        // look needs none, because a listener may have taken the place of another.
+        const isLast = remainingMs <= intervalMs;
+        if (isLast || countUnconnected(pid) !== open.length) open = await listListeners(pid);
+        for (const { host, port } of open) {
           listeners.set(port, (listeners.get(port) ?? new Set()).add(host));
         }
         // If the update fails, the next look tries again.

@@ -135,8 +135,8 @@ interface UserRules {
 }
 
 /**
- * One line for `nft --interactive`: a table that lets only the nodes and one user of this machine
- * reach the nodes.
+ * A table that lets only the nodes and one user of this machine reach the nodes. The kernel removes
+ * it with the process of nft that has added it.
  */
 export function formatUserRules({ name, subnet, linkPorts, user }: UserRules): string {
   const targets = [

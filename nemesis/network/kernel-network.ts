@@ -29,13 +29,12 @@ export interface KernelNetworkOptions {
    * nft expression for the packets that arrive at `node` from `other` (in) or leave for it (out).
    */
   readonly match: (node: NodeName, other: NodeName, way: "in" | "out") => string;
-  /** Runs nft or tc where the node runs. With `shapesClients`, tc is also run for CLIENTS. */
-  readonly run: (
-    node: NodeName,
-    program: "nft" | "tc",
-    args: readonly string[],
-    input?: string,
-  ) => Promise<string>;
+  /** Loads commands of nft as one transaction where the node runs. */
+  readonly loadRules: (node: NodeName, rules: string) => Promise<unknown>;
+  /** Resolves with the output of `nft -j list counters` there. */
+  readonly listCounters: (node: NodeName) => Promise<string>;
+  /** Runs tc where the node runs. With `shapesClients`, it is also run for CLIENTS. */
+  readonly tc: (node: NodeName, args: readonly string[]) => Promise<string>;
   /** Where the packets of a link leave. Default: no delays and no bandwidth limits. */
   readonly findPackets?: (from: NodeName, to: NodeName) => ShapedPackets;
   readonly shapesClients: boolean;
@@ -123,9 +122,9 @@ export class KernelNetwork implements Network {
   }
 
   async counters(): Promise<readonly LinkCounters[]> {
-    const { nodes, run } = this.#options;
+    const { nodes, listCounters } = this.#options;
     const readCounts = async (node: NodeName) =>
-      [node, parseFilterCounts(await run(node, "nft", ["-j", "list", "counters"]))] as const;
+      [node, parseFilterCounts(await listCounters(node))] as const;
     const countsByNode = new Map(await Promise.all(nodes.map(readCounts)));
     const shapeCounts = await Promise.all(this.#links.map((link) => this.#countShaped(link)));
 
@@ -207,7 +206,7 @@ export class KernelNetwork implements Network {
   }
 
   async #load(node: NodeName, rules: string): Promise<void> {
-    await this.#options.run(node, "nft", ["-f", "-"], `${rules}\n`);
+    await this.#options.loadRules(node, `${rules}\n`);
   }
 
   async #delay(from: NodeName, to: NodeName, delay: LinkDelay | null): Promise<void> {
@@ -227,7 +226,7 @@ export class KernelNetwork implements Network {
       const shape = { ...link.shape, ...change };
       const shaped = await this.#countShaped(link);
       for (const command of formatTcCommands(this.#findPackets(link), shape, link.isShaped)) {
-        await this.#options.run(from, "tc", command);
+        await this.#options.tc(from, command);
         link.isShaped = command[1] === "add";
         if (!link.isShaped) link.shaped = shaped;
       }
@@ -243,7 +242,7 @@ export class KernelNetwork implements Network {
 
     const packets = this.#findPackets(link);
     const args = ["-s", "-j", "qdisc", "show", "dev", packets.device];
-    const listed = await this.#options.run(link.from, "tc", args);
+    const listed = await this.#options.tc(link.from, args);
     const { delayedBytes, throttledBytes } = parseShapeCounters(listed, packets);
     return {
       delayedBytes: link.shaped.delayedBytes + delayedBytes,

@@ -15,7 +15,7 @@
 
 import { once } from "node:events";
 import { networkInterfaces } from "node:os";
-import { execa, type ResultPromise } from "execa";
+import { execa } from "execa";
 import { errorMessage } from "../../checker/base/text.js";
 import { findExecutable, quoteFailure, runSystemTool } from "../host/run-program.js";
 import { hasReceivedDatagrams } from "../host/sockets.js";
@@ -25,6 +25,7 @@ import { combineNetworks } from "./combined-network.js";
 import { formatUserRules } from "./firewall.js";
 import { KernelNetwork } from "./kernel-network.js";
 import { openLinks } from "./links.js";
+import { openNftShell } from "./nft-shell.js";
 import type { Links } from "./relay.js";
 import { explainNoNetem } from "./shared-devices.js";
 import { NETEM_DISTRIBUTIONS } from "./traffic-control.js";
@@ -194,6 +195,10 @@ async function connectNodes(
   const links = isRelayed || needsLinks ? await openLinks({ nodes, intercepted }) : null;
   onClose(() => links?.close());
 
+  const shells = new Map([...nodes, CLIENTS].map((end) => [end, openNftShell(layout.enter(end))]));
+  onClose(() => Promise.all(Array.from(shells.values(), (shell) => shell.close())));
+  const nft = (end: NodeName, commands: string) => shells.get(end)!.run(commands);
+
   if (!isPrivate) {
     const linkPorts = links === null ? [] : nodes.map((node) => links.address(CLIENTS, node).port);
     const rules = formatUserRules({
@@ -202,7 +207,7 @@ async function connectNodes(
       linkPorts,
       user: process.getuid!(),
     });
-    onClose(await holdRules(rules));
+    await nft(CLIENTS, rules);
   }
 
   const kernel = new KernelNetwork({
@@ -212,7 +217,9 @@ async function connectNodes(
     match: (_, other, way) =>
       `ip ${way === "in" ? "saddr" : "daddr"} { ${layout.listAddresses(other).join(", ")} }`,
     findPackets: (from, to) => ({ device: layout.deviceOf(from, to), class: null }),
-    run,
+    loadRules: nft,
+    listCounters: (node) => nft(node, "list counters"),
+    tc: (end, args) => run(end, "tc", args),
     shapesClients: true,
     hasNetem: noNetem === null,
   });
@@ -221,7 +228,7 @@ async function connectNodes(
     clientsHost: isPrivate ? layout.hostOf(CLIENTS) : null,
     ports: loopbackPorts ?? null,
     links,
-    nft: (end, rules) => run(end, "nft", ["-f", "-"], rules),
+    nft,
   });
   onClose(() => translation.close());
   await Promise.all([kernel.open(), translation.open()]);
@@ -256,40 +263,17 @@ if [ -d /proc/sys/net/ipv6 ]; then echo 1 >/proc/sys/net/ipv6/conf/default/disab
 echo
 read -r end`;
 
-/** A holder must outlast Ctrl-C, because faults are reverted after it. */
-const HOLDER_OPTIONS = { detached: true, reject: false } as const;
-
-/** A process in a new network namespace. */
-const holdNamespace = (): Holder =>
-  hold(execa("unshare", ["--net", "sh", "-ec", HOLD, "kvtest-network"], HOLDER_OPTIONS));
-
-/**
- * Adds a table that the kernel removes with the process that owns it. Resolves with the function
- * that ends that process.
- */
-async function holdRules(rules: string): Promise<Holder["release"]> {
-  // Without a home, nft keeps no history of commands. After an error it would wait for the next
-  // command, so its input is closed then.
-  const nft = execa(findExecutable("nft")!, ["--echo", "--interactive"], {
-    ...HOLDER_OPTIONS,
-    env: { HOME: "/nonexistent" },
-    extendEnv: false,
-  });
-  nft.stderr.once("data", () => nft.stdin.end());
-  nft.stdin.write(rules);
-  const { pid, release } = hold(nft);
-  await pid;
-  return release;
-}
-
 interface Holder {
-  /** Resolves when the process has printed something. */
+  /** Resolves when the namespace is set up. */
   readonly pid: Promise<number>;
   readonly release: () => Promise<void>;
 }
 
-/** Wraps a process that holds a namespace or a table. It must end when its input closes. */
-function hold(holder: ResultPromise<typeof HOLDER_OPTIONS>): Holder {
+/** Starts a process in a new network namespace. It ends when its input closes. */
+function holdNamespace(): Holder {
+  // A holder must outlast Ctrl-C, because faults are reverted after it.
+  const options = { detached: true, reject: false } as const;
+  const holder = execa("unshare", ["--net", "sh", "-ec", HOLD, "kvtest-network"], options);
   const failed = holder.then((result) => Promise.reject(new Error(quoteFailure(result))));
   return {
     pid: Promise.race([once(holder.stdout, "data").then(() => holder.pid!), failed]),

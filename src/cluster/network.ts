@@ -293,8 +293,9 @@ async function openHostNetwork({
             device: devices[nodes.indexOf(from)]![addressOf(from, to)]!,
             class: listOthers(from).indexOf(to) + 1,
           }),
-    run: (node, program, args, input) =>
-      program === "nft" ? hostOf(node).agent.nft(args, input ?? null) : hostOf(node).agent.tc(args),
+    loadRules: (node, rules) => hostOf(node).agent.nft(["-f", "-"], rules),
+    listCounters: (node) => hostOf(node).agent.nft(["-j", "list", "counters"], null),
+    tc: (node, args) => hostOf(node).agent.tc(args),
     controlPort: (node) => hostOf(node).controlPort,
     shapesClients: false,
     hasNetem: faultKinds.has("delay"),
