@@ -14,7 +14,6 @@
 
 import { createHash } from "node:crypto";
 import * as fs from "node:fs";
-import type { FileHandle } from "node:fs/promises";
 import { basename, dirname, isAbsolute, join, relative, resolve, sep } from "node:path";
 import { execaSync } from "execa";
 import { listUserOptions, USER_ID } from "./privileges.js";
@@ -69,8 +68,7 @@ const MACHINE = "table/machine";
 type MountLine = readonly [source: string, target: string, type: string, options: string];
 
 /**
- * Arguments: the folder, three lists that end with "--", and the options of unshare with the
- * command. The lists are the writable folders, the mounts that hide sockets, and the mounts of the
+ * Arguments: the folder, three lists that end with "--", and the command. The lists are the writable folders, the mounts that hide sockets, and the mounts of the
  * root directory, the last two as lines of fstab(5).
  *
  * All mounts are made read-only first, so that no mistake and no link of an image can change
@@ -106,14 +104,40 @@ mount -n --no-canonicalize --all --fstab table/sockets 2>/dev/null || true
 mount -n --no-canonicalize --all --fstab table/fstab ||
   { echo "kvtest: cannot keep files in $folder (expected Linux 5.13 and a local file system that is no overlay)" >&2; exit 1; }
 chmod -R u+rwX -- */work 2>/dev/null || true
-exec unshare --root="$folder/root" "$@"`;
+exec "$@"`;
 
 /**
  * Prepares the folder, and returns the words that run the rest of a command inside. The process
  * number stays the same.
  */
-export function enterBoundary(boundary: FileBoundary): readonly string[] {
-  const { layers, cwd, user, isVolatile = false } = boundary;
+export const enterBoundary = (boundary: FileBoundary): readonly string[] => [
+  ...mountBoundary(boundary),
+  ...changeRoot(boundary),
+];
+
+/** The root directory of the program, for a process that has the mounts of the boundary. */
+export const locateRoot = ({ folder }: FileBoundary): string => join(resolveLinks(folder), "root");
+
+/** The second half of `enterBoundary`, for a process that has the mounts of the boundary. */
+export function changeRoot(boundary: FileBoundary): readonly string[] {
+  const { cwd, user } = boundary;
+  const ids = {
+    // A user namespace leaves the program no capabilities.
+    same: process.getuid?.() === 0 ? [] : ["--map-current-user"],
+    mapped: [`--map-user=${USER_ID}`, `--map-group=${USER_ID}`],
+    changed: [`--setuid=${USER_ID}`, `--setgid=${USER_ID}`],
+  };
+  const protect = user === "changed" ? ["setpriv", "--no-new-privs"] : [];
+  const root = `--root=${locateRoot(boundary)}`;
+  return [...protect, "unshare", root, ...ids[user ?? "same"], `--wd=${cwd}`];
+}
+
+/**
+ * The first half of `enterBoundary`. The rest of the command gets the mounts of the boundary, and
+ * can change no file of this machine, but still sees them all.
+ */
+export function mountBoundary(boundary: FileBoundary): readonly string[] {
+  const { layers, user, isVolatile = false } = boundary;
   fs.mkdirSync(boundary.folder, { recursive: true });
   const folder = fs.realpathSync(boundary.folder);
   const files = join(folder, "files");
@@ -212,13 +236,6 @@ export function enterBoundary(boundary: FileBoundary): readonly string[] {
   const writable = boundary.mounts.flatMap(({ kind, path, from = path }) =>
     kind === "write" ? [from] : [],
   );
-  const ids = {
-    // A user namespace leaves the program no capabilities.
-    same: process.getuid?.() === 0 ? [] : ["--map-current-user"],
-    mapped: [`--map-user=${USER_ID}`, `--map-group=${USER_ID}`],
-    changed: [`--setuid=${USER_ID}`, `--setgid=${USER_ID}`],
-  };
-  const protect = user === "changed" ? ["setpriv", "--no-new-privs"] : [];
   const shell = [
     "unshare",
     ...listUserOptions(),
@@ -239,7 +256,7 @@ export function enterBoundary(boundary: FileBoundary): readonly string[] {
     ...list,
     "--",
   ]);
-  return [...protect, ...shell, folder, ...lists, ...ids[user ?? "same"], `--wd=${cwd}`];
+  return [...shell, folder, ...lists];
 }
 
 /** Formats a line of fstab(5), in which blanks and backslashes are written as octal escapes. */
@@ -269,10 +286,7 @@ function hideSockets(path: string, points: readonly string[]): readonly MountLin
   }
   if (path.startsWith("/dev/")) return [];
 
-  // A sandbox covers /etc/hosts later.
-  const below = [...points, "/etc/hosts"].filter(
-    (point) => point !== path && isWithin(point, path),
-  );
+  const below = points.filter((point) => point !== path && isWithin(point, path));
   if (below.length === 0 && path !== "/dev") {
     // Without an upper layer, an overlay needs two lower layers.
     const lowers = `lowerdir=${path.replace(/[\\:,]/g, "\\$&")}:table/empty`;
@@ -286,14 +300,6 @@ function hideSockets(path: string, points: readonly string[]): readonly MountLin
     )
     .flatMap(({ name }) => hideSockets(join(path, name), below));
 }
-
-/**
- * Keeps the mounts of a process after its end, until the result is closed. Unmounting an overlay
- * syncs the whole file system, which would delay a kill, and leave nothing for a power failure to
- * lose. Resolves with null if the process has ended.
- */
-export const keepMounts = (pid: number): Promise<FileHandle | null> =>
-  fs.promises.open(`/proc/${pid}/ns/mnt`).catch(() => null);
 
 /** Folders in which every user may create files. */
 export const TEMPORARY = ["/tmp", "/var/tmp"];

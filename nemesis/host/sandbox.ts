@@ -16,7 +16,15 @@ import { randomUUID } from "node:crypto";
 import { once } from "node:events";
 import { text as readAll } from "node:stream/consumers";
 import { errorMessage } from "../../checker/base/text.js";
-import { enterBoundary, type FileBoundary, locateEnv } from "./file-boundary.js";
+import {
+  changeRoot,
+  type FileBoundary,
+  isWithin,
+  locateEnv,
+  locateRoot,
+  mountBoundary,
+  resolveLinks,
+} from "./file-boundary.js";
 import { replaceMissingLocales } from "./locale.js";
 import { NODE_MARKER, NodeProcesses } from "./node-processes.js";
 import { listUserOptions } from "./privileges.js";
@@ -55,6 +63,8 @@ export interface ProgramOptions {
   readonly sandbox?: Sandbox;
   /** Default: the program has the files of this process. */
   readonly boundary?: FileBoundary;
+  /** The words that enter the mounts of the boundary. Default: they are made for this program. */
+  readonly enterMounts?: readonly string[];
 }
 
 export interface StartedProgram {
@@ -94,22 +104,25 @@ exec ${TIMEOUT_PROGRAM} --foreground 0 sh -ec "$script" $! "$@"`;
 
 /**
  * The script that sets up the sandbox from within, and then runs the program. Its arguments are the
- * number of the init process ($0), the host name, lines of /etc/hosts, and the command.
+ * number of the init process ($0), the host name, lines of /etc/hosts, three paths that the program
+ * will know as /etc/hosts, /proc and /dev/shm, and the command. The last two may be empty.
  */
 const INSIDE = `
-if hostname "$1" 2>/dev/null; then ${addHosts('"${2:-127.0.0.1 $1}"')}; fi
+if hostname "$1" 2>/dev/null; then ${addHosts('"${2:-127.0.0.1 $1}"', '"$3"')}; fi
+[ -z "$4" ] || mount -n --no-canonicalize --bind /proc "$4"
+[ -z "$5" ] || mount -n --no-canonicalize -t tmpfs -o nosuid kvtest "$5"
 echo "$0" >&3
-shift 2
+shift 5
 exec "$@" 3>&-`;
 
 /**
  * Shell commands that add lines to /etc/hosts in this mount namespace, without a file that could be
- * left behind.
+ * left behind. `target` is where the result is mounted.
  */
-export function addHosts(lines: string): string {
+export function addHosts(lines: string, target = "/etc/hosts"): string {
   return (
-    `if [ -f /etc/hosts ]; then mount -t tmpfs kvtest /sys; echo ${lines} | cat - /etc/hosts >/sys/hosts; ` +
-    "chmod 644 /sys/hosts; mount --bind /sys/hosts /etc/hosts; umount /sys; fi"
+    `if [ -f ${target} ]; then mount -n -t tmpfs kvtest /sys; (umask 022; echo ${lines} | cat - /etc/hosts >/sys/hosts); ` +
+    `mount -n --bind -o ro /sys/hosts ${target}; umount -n /sys; fi`
   );
 }
 
@@ -117,10 +130,34 @@ export function addHosts(lines: string): string {
  * The words that run a command in a sandbox. Its descriptor 3 must be open as long as the sandbox
  * is needed.
  */
-function enterSandbox({ hostName, hosts = "" }: Sandbox): readonly string[] {
+function enterSandbox(
+  { hostName, hosts = "" }: Sandbox,
+  boundary?: FileBoundary,
+): readonly string[] {
   const namespaces = ["--pid", "--mount", "--propagation=slave", "--ipc", "--uts"];
-  const shell = ["sh", "-ec", OUTSIDE, "kvtest-sandbox", INSIDE, hostName, hosts];
+  const shell = [
+    "sh",
+    "-ec",
+    OUTSIDE,
+    "kvtest-sandbox",
+    INSIDE,
+    hostName,
+    hosts,
+    ...locateOwnFiles(boundary),
+  ];
   return ["unshare", ...listUserOptions(), ...namespaces, ...shell];
+}
+
+/** Where a sandbox mounts its own /etc/hosts, /proc and /dev/shm. It covers nothing of the boundary. */
+function locateOwnFiles(boundary: FileBoundary | undefined): readonly string[] {
+  if (boundary === undefined) return ["/etc/hosts", "", ""];
+
+  const hosts = boundary.layers === undefined ? resolveLinks("/etc/hosts") : "/etc/hosts";
+  return [hosts, "/proc", "/dev/shm"].map((own) =>
+    boundary.mounts.some(({ path }) => isWithin(path, own) || isWithin(own, path))
+      ? ""
+      : locateRoot(boundary) + own,
+  );
 }
 
 /** The command that runs the program inside of everything that it needs, and its environment. */
@@ -138,8 +175,13 @@ export function wrapProgram(options: Omit<ProgramOptions, "stdout" | "stderr">):
   // An ordinary user has capabilities only to set up the namespaces. A boundary drops them itself.
   const dropCapabilities =
     sandbox === undefined || process.getuid?.() === 0 ? [] : ["setpriv", "--inh-caps=-all"];
-  const files = boundary === undefined ? dropCapabilities : enterBoundary(boundary);
-  const wrappers = [...prefix, ...(sandbox ? enterSandbox(sandbox) : []), ...files, ...asUser];
+  const wrappers = [
+    ...prefix,
+    ...(boundary === undefined ? [] : (options.enterMounts ?? mountBoundary(boundary))),
+    ...(sandbox === undefined ? [] : enterSandbox(sandbox, boundary)),
+    ...(boundary === undefined ? dropCapabilities : changeRoot(boundary)),
+    ...asUser,
+  ];
   if (wrappers.length === 0) return { words, env };
 
   // The variables are passed under other names and restored last, so that they do not affect the
@@ -210,7 +252,9 @@ const SANDBOX_PROGRAMS = ["unshare", "setpriv", "nsenter", "mount", "timeout"];
  * they can. `whileRunning` gets the process that tries it.
  */
 export async function explainNoSandbox(
-  describe = (): Pick<ProgramOptions, "sandbox" | "boundary"> => ({ sandbox: { hostName: "n1" } }),
+  describe = (): Pick<ProgramOptions, "sandbox" | "boundary" | "prefix"> => ({
+    sandbox: { hostName: "n1" },
+  }),
   whileRunning?: (pid: number) => void,
 ): Promise<string | null> {
   if (process.platform !== "linux") return "namespaces require Linux";

@@ -547,6 +547,7 @@ async function openNodes(
     program.openHardware(spec, {
       processes: () => runners[spec.index]!.processes.processes(),
       ready: () => nodes[spec.index]?.ready ?? null,
+      unmount: () => runners[spec.index]!.unmount(),
       journal,
     }),
   );

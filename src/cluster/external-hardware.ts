@@ -7,7 +7,7 @@ import { realpathSync } from "node:fs";
 import { resolve } from "node:path";
 import { explainNoDataDisk } from "../../nemesis/host/data-disk.js";
 import { removeFaketimeFiles } from "../../nemesis/host/faketime.js";
-import { keepMounts, locateInRoot } from "../../nemesis/host/file-boundary.js";
+import { locateInRoot } from "../../nemesis/host/file-boundary.js";
 import { FILE_DAMAGES, listOwnFiles } from "../../nemesis/host/files.js";
 import {
   keepAll,
@@ -49,7 +49,7 @@ export interface ExternalHardwareOptions extends NodeHardwareOptions {
 export async function openExternalHardware(
   options: ExternalHardwareOptions,
 ): Promise<NodeHardware> {
-  const { spec, config, faultKinds } = options;
+  const { spec, config, faultKinds, unmount } = options;
   const address: Address = { host: spec.host, port: spec.port };
 
   // libfaketime is loaded only if the schedule has clock faults.
@@ -64,10 +64,6 @@ export async function openExternalHardware(
   let formedMs: number | undefined;
   const dataDir = realpathSync(spec.dataDir);
   const disk = createFaultyDisk(dataDir, options.processes, (path) => locateInRoot(dataDir, path));
-  const mounts: ReturnType<typeof keepMounts>[] = [];
-  const release = async (): Promise<void> => {
-    await Promise.all(mounts.splice(0).map(async (kept) => (await kept)?.close()));
-  };
 
   // Without a disk of its own, strace follows the syncs of the node while a trial asks for that. A
   // process can have only one tracer, so a disk fault interrupts it, unless it only slows the syncs.
@@ -86,7 +82,7 @@ export async function openExternalHardware(
   const renewWatch = () => replaceWatch(isWatchWanted && !hasDiskFault);
 
   const cutPower = async (): Promise<PowerCut> => {
-    if (dataDisk !== null) return { description: await dataDisk.cutPower(release) };
+    if (dataDisk !== null) return { description: await dataDisk.cutPower(unmount) };
 
     // The end of a disk fault must not close the watch while it drops writes.
     const current = watch;
@@ -132,12 +128,7 @@ export async function openExternalHardware(
       void replaceWatch(false);
       return clock === null ? launch : addLibrary(launch, clock.env, hardwarePath(options, ""));
     },
-    processReady: async () => {
-      const [first] = await options.processes();
-      if (first !== undefined) mounts.push(keepMounts(first.pid));
-      await mounts.at(-1);
-      await renewWatch();
-    },
+    processReady: renewWatch,
     processEnded: (pid) => clock?.processEnded(pid),
     formed: async () => {
       formedMs = Date.now();
@@ -147,7 +138,7 @@ export async function openExternalHardware(
     close: async () => {
       await replaceWatch(false);
       await disk.setDisk(null);
-      await release();
+      await unmount();
       await dataDisk?.close();
     },
   };
@@ -179,28 +170,40 @@ function createFileFaults(
   cutPower: (() => Promise<PowerCut>) | null,
   formedMs: () => number | undefined,
 ): HardwareFaults {
-  const { spec, dir, seed, journal } = options;
+  const { spec, dir, seed, journal, unmount } = options;
+  // Unmounting syncs the file system, which the fault need not wait for.
+  const changeFiles = async <Result>(change: () => Result | Promise<Result>): Promise<Result> => {
+    try {
+      return await change();
+    } finally {
+      void unmount();
+    }
+  };
+
   let damages = 0;
   return {
     damages: cutPower === null ? FILE_DAMAGES : [...FILE_DAMAGES, "lose-unsynced"],
     damage: async (damage) => {
       if (damage.kind === "lose-unsynced" && cutPower !== null) {
-        return { ...(await cutPower()), restore: () => Promise.resolve() };
+        return { ...(await changeFiles(cutPower)), restore: () => Promise.resolve() };
       }
 
       damages += 1;
       const pick = createDraw(seed + spec.index, damages, "damage");
       let draws = 0;
-      return damageFiles(damage, {
-        files: () => listOwnFiles(spec.dataDir),
-        marker: options.keyPrefix,
-        sinceMs: formedMs(),
-        copies: resolve(dir, "hardware", "copies"),
-        draw: () => pick(String(draws++)),
-        journal,
-      });
+      const damaging = () =>
+        damageFiles(damage, {
+          files: () => listOwnFiles(spec.dataDir),
+          marker: options.keyPrefix,
+          sinceMs: formedMs(),
+          copies: resolve(dir, "hardware", "copies"),
+          draw: () => pick(String(draws++)),
+          journal,
+        });
+      const result = await changeFiles(damaging);
+      return { ...result, restore: () => changeFiles(() => result.restore()) };
     },
-    wipe: async () => wipeFolder(spec.dataDir),
+    wipe: () => changeFiles(() => wipeFolder(spec.dataDir)),
   };
 }
 

@@ -7,6 +7,7 @@ import { createInterface } from "node:readline";
 import { finished } from "node:stream/promises";
 import { setTimeout as sleep } from "node:timers/promises";
 import { errorMessage } from "../../checker/base/text.js";
+import { MountedBoundary } from "../../nemesis/host/mounted-boundary.js";
 import type { NodeProcesses } from "../../nemesis/host/node-processes.js";
 import { packageFile } from "../../nemesis/host/package-file.js";
 import { canChangeUser } from "../../nemesis/host/privileges.js";
@@ -114,6 +115,11 @@ export interface NodeRunner {
    * if that is unknown.
    */
   hasForeignListener(at: Address): Promise<boolean>;
+  /**
+   * Lets go of the mounts of the node's boundary, which stay from one start to the next. Call it after
+   * changing the node's files, and at the end.
+   */
+  unmount(): Promise<void>;
 }
 
 /** How the first process of a node ended. Both fields are null if it only started the others. */
@@ -185,6 +191,7 @@ export function createNodeRunner(
   let readyLine: Promise<ReadyLine> = new Promise(() => undefined);
   let ended: Promise<ExitStatus> = Promise.resolve(NO_STATUS);
   let undoEntries: number[] = [];
+  const mounts = new MountedBoundary();
   const listMembers = async () => (await members?.list()) ?? [];
   const processes = createProcessTarget(name, listMembers, { journal });
 
@@ -240,6 +247,16 @@ export function createNodeRunner(
       }
 
       const user = withoutRoot ? changeUser(where.dataDir ?? dataDir, resolve(cwd), where) : {};
+      const explainFailure = (error: unknown): HostError =>
+        new HostError(`${name} could not be started in ${cwd}: ${errorMessage(error)}`, {
+          cause: error,
+        });
+      const enterMounts =
+        where.boundary &&
+        (await mounts
+          .enter(where.boundary)
+          .catch((error) => Promise.reject(explainFailure(error))));
+
       // The log is opened before the program starts, so that a failure leaves no process behind.
       const endLimit = limitLog(logFile);
       const log = openSync(logFile, "a");
@@ -247,6 +264,7 @@ export function createNodeRunner(
       const program = startProgram({
         ...where,
         ...user,
+        enterMounts,
         words,
         cwd,
         stdout: hasReadyLine || pipes !== undefined ? "pipe" : log,
@@ -263,9 +281,7 @@ export function createNodeRunner(
 
       members = await program.members.catch((error: unknown) => {
         endLimit();
-        throw new HostError(`${name} could not be started in ${cwd}: ${errorMessage(error)}`, {
-          cause: error,
-        });
+        throw explainFailure(error);
       });
       // A process that got no number has made `program.members` reject above.
       ended = awaitEnd(program, started!, pipes !== undefined).finally(endLimit);
@@ -278,6 +294,7 @@ export function createNodeRunner(
       record();
     },
     awaitEnd: () => ended,
+    unmount: () => mounts.unmount(),
     async hasForeignListener(at) {
       if (members?.identity.isInit === true) return false;
       const isTaken = (): boolean =>

@@ -51,6 +51,8 @@ export interface NodeHardwareOptions {
   readonly processes: NonNullable<Target["processes"]>;
   /** The latest ready line of the node. */
   readonly ready: () => ReadyLine | null;
+  /** Makes the next start see the changes to the files of the node, and frees its disk. */
+  readonly unmount: () => Promise<void>;
   readonly journal: UndoJournal;
 }
 

@@ -204,6 +204,7 @@ const RUNNER_METHODS: Record<Exclude<keyof NodeRunner, "processes">, true> = {
   awaitEnd: true,
   recordProcesses: true,
   hasForeignListener: true,
+  unmount: true,
 };
 type Processes = Omit<ProcessTarget, "name">;
 const PROCESSES_METHODS: Record<keyof Processes, true> = {
