@@ -29,9 +29,12 @@ export function parseJson(text: string, parse: (text: string) => unknown = JSON.
 }
 
 /** Like `parseJson`, for what a database returns, whose numbers must not be rounded. */
-export const parseData = (text: string): Json | undefined =>
+export function parseData(text: string): Json | undefined {
+  // Many replies are empty or plain words, and an exception costs as much as their request.
+  if (!/^\s*[-\d"[{tfn]/.test(text)) return undefined;
   // The cast is safe, because the parser gives only JSON values.
-  parseJson(text, parseExactJson) as Json | undefined;
+  return parseJson(text, parseExactJson) as Json | undefined;
+}
 
 /** Deep equality. The order of an object's fields does not matter. */
 export function sameJson(a: Json, b: Json): boolean {

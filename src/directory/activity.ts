@@ -63,13 +63,21 @@ export class ActivityRecorder {
       return;
     }
 
-    const { request, reply } = exchange;
+    // This runs while latencies are measured, and most exchanges are short enough to be kept as they are.
+    const { node, request, reply, headerNames, error, tookMs } = exchange;
+    const path = cutText(request.path);
+    const body = cutText(request.body);
+    const text = cutText(reply?.text ?? "");
+    const isWhole = path === request.path && body === request.body;
     this.#exchanges.push({
-      ...exchange,
+      node,
+      request: isWhole ? request : { ...request, path, body },
+      reply: reply === null || text === reply.text ? reply : { ...reply, text },
+      headerNames,
+      error,
+      tookMs,
       operation,
       time: this.#now(),
-      request: { ...request, path: cutText(request.path), body: cutText(request.body) },
-      reply: reply && { ...reply, text: cutText(reply.text) },
     });
   };
 

@@ -6,6 +6,7 @@
 import { randomInt } from "node:crypto";
 import { chunk, uniqBy } from "es-toolkit";
 import { isArray, isObject, type Json } from "../../../checker/base/json.js";
+import { memoize } from "../../../checker/base/memoize.js";
 import type { MicroOp } from "../../../checker/base/micro-op.js";
 import { errorMessage } from "../../../checker/base/text.js";
 import type { Exchange, Reply } from "../../core/client.js";
@@ -48,6 +49,7 @@ import {
   type Operation,
   type ParsedReply,
   parseReply,
+  type ReceivedReply,
   type ReplyRules,
   ReplyTooLarge,
   readReply,
@@ -125,7 +127,7 @@ export function createTemplateClient(
   const send = (f: Operation, operands: Operands, options: OperationOptions) => {
     const { key = "", value = null, to = value } = operands;
     if (f === "write" || f === "delete" || f === "cas") versions.addWrite(key, to);
-    return connections.send(f, { ...operands, context: versions.contexts.get(key) }, options);
+    return connections.send(f, operands, versions.contexts.get(key), options);
   };
   const values = WrittenValues.of(templates.requests);
   const { read, delete: remove, cas, dump, append, readList } = templates.requests;
@@ -517,6 +519,9 @@ interface Session {
   readonly sequence: number;
 }
 
+const withoutContext = memoize(removeContext<ReplyRules>);
+const hasSequence = memoize((spec: ReplyRules) => JSON.stringify(spec).includes("{sequence}"));
+
 /** One connection per client and node, so that clients fail independently. */
 class Connections {
   readonly #templates: Templates;
@@ -540,24 +545,23 @@ class Connections {
    */
   async send(
     f: Operation,
-    { context, ...operands }: Operands,
+    operands: Operands,
+    context: Json | undefined,
     options: OperationOptions,
   ): Promise<ParsedReply> {
     const { requests } = this.#templates;
     const lacksContext = requests.read.context !== undefined && context === undefined;
-    const spec = lacksContext ? removeContext(requests[f]!) : requests[f]!;
+    const spec = lacksContext ? withoutContext(requests[f]!) : requests[f]!;
     const session = this.#session ?? { clientId: nextId++, sequence: 1 };
     this.#session = null;
 
-    const filled = { ...encodeOperands(spec, operands), ...session, requestId: nextId++ };
-    const request = this.#templates.protocol.buildRequest(
-      f,
-      spec,
-      context === undefined ? filled : { ...filled, context },
-    );
+    const { key, value, from, to } = encodeOperands(spec, operands);
+    const { clientId, sequence } = session;
+    const filled = { key, value, from, to, context, clientId, sequence, requestId: nextId++ };
+    const request = this.#templates.protocol.buildRequest(f, spec, filled);
     const reply = await this.#followRedirects(spec, request, operands, options);
 
-    if (!JSON.stringify(spec).includes("{sequence}")) this.#session = session;
+    if (!hasSequence(spec)) this.#session = session;
     else if (isOk(spec, reply, operands.key ?? "")) {
       this.#session = { ...session, sequence: session.sequence + 1 };
     }
@@ -584,8 +588,9 @@ class Connections {
     let at = this.#home;
     let request = first;
     for (let redirects = 0; ; redirects++) {
-      const { location: sentLocation, ...raw } = await this.#sendTo(at, request, options);
-      const reply = parseReply(raw);
+      const received = await this.#sendTo(at, request, options);
+      const sentLocation = received.location;
+      const reply = parseReply(received);
       const location = sentLocation ?? findRedirect(spec, reply, operands.key ?? "");
       if (location === null) return reply;
 
@@ -618,13 +623,15 @@ class Connections {
     }
   }
 
-  async #sendTo(at: Endpoint, request: Exchange["request"], options: OperationOptions) {
+  async #sendTo(
+    at: Endpoint,
+    request: Exchange["request"],
+    options: OperationOptions,
+  ): Promise<ReceivedReply> {
     const { name: node } = at;
     const { protocol, requests } = this.#templates;
     const { signal, onExchange } = options;
     const startMs = performance.now();
-    const record = (result: Pick<Exchange, "reply" | "headerNames" | "error">): void =>
-      onExchange?.({ node, request, tookMs: performance.now() - startMs, ...result });
 
     if (!this.#open.has(node)) this.#open.set(node, protocol.open(at, requests, this.#context));
     const connection = this.#open.get(node)!;
@@ -635,14 +642,19 @@ class Connections {
     };
     signal.addEventListener("abort", giveUp);
     try {
-      const { location, headers, ...reply } = await connection.send(request, {
-        signal,
-        bytesMax: REPLY_BYTES_MAX,
+      const received = await connection.send(request, { signal, bytesMax: REPLY_BYTES_MAX });
+      const { status, code, isJson, mayBeCut, text, headers } = received;
+      onExchange?.({
+        node,
+        request,
+        tookMs: performance.now() - startMs,
+        reply: { status, code, isJson, mayBeCut, text },
+        headerNames: headers && Object.keys(headers),
       });
-      record({ reply, headerNames: headers && Object.keys(headers) });
-      return { location, headers, ...reply };
+      return received;
     } catch (error) {
-      record({ reply: null, error: signal.aborted ? "timeout" : errorMessage(error) });
+      const why = signal.aborted ? "timeout" : errorMessage(error);
+      onExchange?.({ node, request, tookMs: performance.now() - startMs, reply: null, error: why });
       const isRefused = error instanceof Error && "code" in error && error.code === "ECONNREFUSED";
       throw isRefused ? new DefiniteError("unreachable", errorMessage(error)) : error;
     } finally {

@@ -4,7 +4,6 @@
  * and what a reply means.
  */
 
-import { mapValues } from "es-toolkit";
 import * as z from "zod";
 import {
   isArray,
@@ -14,6 +13,7 @@ import {
   parseData,
   parseJson,
 } from "../../../checker/base/json.js";
+import { lookUp } from "../../../checker/base/lists.js";
 import { isUnusualInteger } from "../../../checker/edge-cases.js";
 import type { SharedBoundary } from "../../../nemesis/host/shared-boundary.js";
 import type { Exchange, Reply } from "../../core/client.js";
@@ -302,6 +302,8 @@ export function fromBase64(text: string): string | null {
 
 /** The operands as this request carries them. */
 export function encodeOperands({ base64 = [] }: ReplyRules, operands: Operands): Operands {
+  if (base64.length === 0) return operands;
+
   const entries = Object.entries(operands).map(([name, operand]) => {
     const isEncoded = base64.includes(name === "key" ? "key" : "value");
     return [name, isEncoded ? toBase64(operand) : operand];
@@ -350,26 +352,37 @@ export const isJsonTemplate = (body: string): boolean =>
 
 /** Fills a JSON template. An operand inside quotes is escaped, and any other is written as JSON. */
 export function fillJson(body: string, operands: { readonly [name: string]: Json }): string {
-  const encodeAll = (encode: (value: Json) => string) =>
-    mapValues(operands, (value) => encode(value));
-  const inString = encodeAll((value) => JSON.stringify(toText(value)).slice(1, -1));
-  const bare = encodeAll((value) =>
-    isUnusualInteger(value) ? toText(value) : JSON.stringify(value),
-  );
+  const fill = (part: string, encode: (value: Json) => string): string =>
+    part.replace(PLACEHOLDER, (whole, name: string) => {
+      const operand = lookUp(operands, name);
+      return operand === undefined ? whole : encode(operand);
+    });
   return body.replace(/"(?:[^"\\]|\\.)*"?|\{\w+\}/g, (part) =>
-    fillTemplate(part, part[0] === '"' ? inString : bare),
+    fill(part, part[0] === '"' ? encodeInString : encodeBare),
   );
 }
+
+const encodeInString = (value: Json): string => JSON.stringify(toText(value)).slice(1, -1);
+const encodeBare = (value: Json): string =>
+  isUnusualInteger(value) ? toText(value) : JSON.stringify(value);
 
 /** A reply with its parsed body, which is undefined if it is not JSON. */
 export interface ParsedReply extends Omit<ReceivedReply, "location"> {
   readonly json: Json | undefined;
 }
 
-export function parseReply(reply: Reply): ParsedReply {
-  const json = parseData(reply.text);
+export function parseReply({
+  status,
+  code,
+  isJson,
+  mayBeCut,
+  text,
+  headers,
+}: ReceivedReply): ParsedReply {
+  const parsed = parseData(text);
   // No value is nested so deeply, so such a reply is only a text, and is judged like any other.
-  return { json: json !== undefined && isNestedTooDeeply(json) ? undefined : json, ...reply };
+  const json = parsed !== undefined && isNestedTooDeeply(parsed) ? undefined : parsed;
+  return { json, status, code, isJson, mayBeCut, text, headers };
 }
 
 export const isSuccess = (status: number): boolean => status >= 200 && status < 300;
