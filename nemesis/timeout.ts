@@ -45,24 +45,30 @@ export async function poll<T>(
 /**
  * Resolves to true at `timeMs`, which may be infinite, or to false as soon as the signal aborts.
  */
-export function sleepUntil(
+export const sleepUntil = (
   timeMs: number,
   signal: AbortSignal,
   time: Time = REAL_TIME,
-): Promise<boolean> {
-  return new Promise((resolve) => {
-    if (signal.aborted) {
-      resolve(false);
-      return;
-    }
-    const done = (isOver: boolean): void => {
-      cancel();
-      signal.removeEventListener("abort", aborted);
+): Promise<boolean> => startTimer(timeMs, signal, time).ended;
+
+/** Like `sleepUntil`, with a function that ends the wait as the signal would. */
+export function startTimer(
+  timeMs: number,
+  signal: AbortSignal,
+  time: Time,
+): { readonly ended: Promise<boolean>; readonly end: () => void } {
+  if (signal.aborted) return { ended: Promise.resolve(false), end: () => undefined };
+
+  let finish: (isOver: boolean) => void;
+  const end = (): void => finish(false);
+  const cancel = timeMs === Infinity ? null : time.after(timeMs - time.nowMs(), () => finish(true));
+  const ended = new Promise<boolean>((resolve) => {
+    finish = (isOver) => {
+      cancel?.();
+      signal.removeEventListener("abort", end);
       resolve(isOver);
     };
-    const aborted = (): void => done(false);
-    const cancel =
-      timeMs === Infinity ? () => undefined : time.after(timeMs - time.nowMs(), () => done(true));
-    signal.addEventListener("abort", aborted);
   });
+  signal.addEventListener("abort", end);
+  return { ended, end };
 }

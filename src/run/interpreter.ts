@@ -24,6 +24,12 @@ export interface InterpretOptions {
   readonly startNs?: number;
   /** How many operations may be open at a time. Default: one on each thread. */
   readonly openMax?: () => number;
+  /**
+   * Whether the operations have a fixed rate now. Those that are late are then invoked one by one, each
+   * after the request before it has left, or its latency would include the work for all the others.
+   * Default: no, and all operations that are due race each other.
+   */
+  readonly isPaced?: () => boolean;
   /** Whether the generator also sends operations of clients that are not free. Default: no. */
   readonly hasStandIns?: boolean;
   /** Gets the function that has the generator asked again, for one that changes by itself. */
@@ -160,7 +166,7 @@ class Interpreter {
     });
   }
 
-  /** Invokes every operation that is due, and sets a timer if the generator names a later time. */
+  /** Invokes the operations that are due, and sets a timer if the generator names a later time. */
   #invokeNext(): void {
     this.#cancel?.();
     this.#cancel = null;
@@ -189,6 +195,11 @@ class Interpreter {
 
       this.#generator = step.next;
       this.#start(step.op);
+      if (this.#options.isPaced?.() === true) {
+        // A client may itself wait for one turn before it sends.
+        this.#time.soon(() => this.schedule());
+        break;
+      }
     }
 
     if (this.#exhausted && this.#openCount === 0) this.#settle(this.#resolve);

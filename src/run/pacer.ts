@@ -146,6 +146,11 @@ export class Pacer implements Generator {
     this.#waiting = Array.from({ length: options.threads.count }, () => []);
   }
 
+  /** Whether the clients send at a fixed rate, and neither at full speed nor single requests. */
+  get isPaced(): boolean {
+    return this.#rate !== null && this.#rate > 0;
+  }
+
   next(context: GeneratorContext): GeneratorStep {
     this.#startNs ??= context.time;
     this.#context = context;

@@ -5,6 +5,7 @@
  * only when the trial begins.
  */
 
+import { setMaxListeners } from "node:events";
 import { formatNumber } from "../../checker/base/text.js";
 import type { OpEvent } from "../../checker/history/event.js";
 import { isRefusal } from "../../checker/history/outcome.js";
@@ -13,7 +14,7 @@ import { mayFailOver, type Remark, type TrialStart } from "../../checker/run/run
 import { nameFault } from "../../nemesis/fault.js";
 import { createDraw, pickOne } from "../../nemesis/schedule/draw.js";
 import { restrictFault } from "../../nemesis/schedule/restrict-fault.js";
-import { sleepUntil } from "../../nemesis/timeout.js";
+import { sleepUntil, startTimer } from "../../nemesis/timeout.js";
 import { homeOfThread } from "../core/client.js";
 import { fitToDatabase } from "../core/load.js";
 import { countMissing } from "../core/log.js";
@@ -210,6 +211,8 @@ class ActionInterpreter {
         this.#overdue.signal,
       ]),
     };
+    // Each request that is waited for adds a listener.
+    setMaxListeners(0, this.#run.signal);
     this.#trial = trial;
     this.#names = names;
     this.#faults = new TrialFaults(this.#run, (name) => this.#comesAgain(name));
@@ -602,13 +605,9 @@ class ActionInterpreter {
     if (limitMs === undefined) return work;
 
     const { time, signal } = this.#run;
-    const settled = new AbortController();
-    const timer = sleepUntil(
-      time.nowMs() + limitMs,
-      AbortSignal.any([signal, settled.signal]),
-      time,
-    );
-    return Promise.race([work, timer.then(() => null)]).finally(() => settled.abort());
+    // This runs for each request of a walk, and a signal of its own would cost as much as the request.
+    const { ended, end } = startTimer(time.nowMs() + limitMs, signal, time);
+    return Promise.race([work, ended.then(() => null)]).finally(end);
   }
 
   /** Whether the client belongs to the node with this name or role. */
