@@ -31,21 +31,29 @@ const PURE_TESTS = [
 ];
 
 /**
- * Nearly every test of these files simulates whole runs, searches for planted bugs or estimates a
- * probability. `npm test` leaves them to the system tests.
+ * Nearly every test of these files simulates whole runs, starts programs, searches for planted bugs or
+ * estimates a probability. `npm test` leaves them to the system tests.
  */
 const LONG_FILES = [
   "test/audit/*.test.ts",
-  "test/gate/draw-test.test.ts",
+  "test/check/judge-first-trials.test.ts",
+  "test/cli/{campaign,ci,outputs,summary,uses}.test.ts",
+  "test/diagnosis/{proofs,workload-proofs}.test.ts",
+  "test/gate/{draw-test,gate-model}.test.ts",
+  "test/maelstrom/client.test.ts",
+  "test/plan/{operations,walk,walk-model}.test.ts",
   "test/rerun/{planted,rerun-model}.test.ts",
-  "test/database/smoke-test.test.ts",
+  "test/database/{client-errors,copies,program-pool,smoke-test}.test.ts",
   "test/nemesis/ineffective-faults.test.ts",
   "test/reference/simulated-run.test.ts",
   "test/reference/server/{conformance,hunt/bugs,protocol/isolation}.test.ts",
   "test/reference/server/protocol/{quorum-change,quorum-parts,raft-invariants}.test.ts",
   "test/report/recount.test.ts",
   "test/run/{answers,baseline,idle-partitions,leases,measurements,old-keys}.test.ts",
-  "test/run/{read-back-services,recovery,trials}.test.ts",
+  "test/run/{busy-machine,changed-nodes,final-reads,inconclusive,parking,serving}.test.ts",
+  "test/run/{read-back,read-back-services,recovery,recovery-limit,recovery-stages}.test.ts",
+  "test/run/{sought,survival,trial-evidence,trials}.test.ts",
+  "test/sweep/{parts,recommendation,sweep-model}.test.ts",
   "test/workload/transactions.test.ts",
 ];
 
