@@ -55,6 +55,8 @@ const CAS = 2;
 const FOREIGN = 3;
 const KINDS: { readonly [f: string]: number } = { read: READ, write: WRITE, cas: CAS };
 
+const NO_ROWS: readonly number[] = [];
+
 /** Stands for a missing code. Codes of values are larger. */
 const ABSENT = -0x80000000;
 
@@ -113,8 +115,8 @@ function accessesIn(columns: OperationColumns, initial?: Json): readonly KeyAcce
       start: all.start.subarray(first, last),
       end: all.end.subarray(first, last),
       codes: ids.codes(),
-      failed: failed.get(place) ?? [],
-      foreign: foreign.get(place) ?? [],
+      failed: failed.get(place) ?? NO_ROWS,
+      foreign: foreign.get(place) ?? NO_ROWS,
     };
   });
 }

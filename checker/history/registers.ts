@@ -51,16 +51,27 @@ export interface Register {
 
 /** Registers in order of the first operation on their key. */
 export const registersOf = memoize((history: History): readonly Register[] => [
-  ...createRegisters(history),
+  ...createRegisters(history, () => true),
 ]);
 
-/** Like `registersOf`, but one at a time, so that those of many keys need not all be kept. */
-export function* createRegisters(history: History): Generator<Register> {
+/** The registers that were read, one at a time, so that those of many keys need not all be kept. */
+export const createReadRegisters = (history: History): Generator<Register> =>
+  createRegisters(history, (accesses) => accesses.from.some((_, i) => isRead(accesses, i)));
+
+/** A cas with an unknown outcome has no result. */
+const isRead = ({ from, end }: KeyAccesses, i: number): boolean =>
+  from[i] !== NONE && end[i] !== Number.POSITIVE_INFINITY;
+
+function* createRegisters(
+  history: History,
+  isWanted: (accesses: KeyAccesses) => boolean,
+): Generator<Register> {
   const columns = columnsOf(history);
   const keys = accessesByKey(columns);
   // An operation without a key may have written any key.
   const hasKeylessUpdate = keys.some(({ key, foreign }) => key === null && foreign.length > 0);
   for (const accesses of keys) {
+    if (!isWanted(accesses)) continue;
     const isForeign = hasKeylessUpdate || accesses.foreign.length > 0;
     yield new ColumnRegister(history, columns, accesses, isForeign);
   }
@@ -88,15 +99,14 @@ class ColumnRegister implements Register {
     accesses: KeyAccesses,
     isForeign: boolean,
   ) {
-    const { from, to, end } = accesses;
+    const { from, to } = accesses;
     this.#history = history;
     this.#columns = columns;
     this.isForeign = isForeign;
     this.key = accesses.key;
 
     const writes = positionsOf(to, (i) => to[i] !== NONE);
-    // A cas with an unknown outcome has no result.
-    const reads = positionsOf(from, (i) => from[i] !== NONE && end[i] !== Number.POSITIVE_INFINITY);
+    const reads = positionsOf(from, (i) => isRead(accesses, i));
     this.writeSpans = spansAt(accesses, writes);
     this.written = pickRows(to, writes, writes);
     this.readSpans = spansAt(accesses, reads);
@@ -156,6 +166,8 @@ const spansAt = ({ rows, start, end }: KeyAccesses, positions: Int32Array): Span
   return spans;
 };
 
+const NO_SIBLINGS: Register["siblings"] = new Map();
+
 /**
  * Finds the siblings that the reads in `rows` returned, as numbers of values, by the position of
  * the read. A sibling may occur in no other operation, so the result also has `codes` with such
@@ -166,9 +178,9 @@ function siblingsOf(
   rows: Int32Array,
   codes: Int32Array,
 ): { readonly siblings: ReadonlyMap<number, readonly number[]>; readonly codes: Int32Array } {
-  const found = new Map<number, readonly number[]>();
-  if (siblings.size === 0) return { siblings: found, codes };
+  if (siblings.size === 0) return { siblings: NO_SIBLINGS, codes };
 
+  const found = new Map<number, readonly number[]>();
   const numbers = new Map(Array.from(codes, (code, number) => [code, number]));
   const numberOf = (code: number): number => {
     const number = numbers.get(code) ?? numbers.size;

@@ -18,7 +18,7 @@ import {
   type Operation,
 } from "../history/operation.js";
 import { columnsOf, type OperationColumns } from "../history/operation-columns.js";
-import { createRegisters, type Register } from "../history/registers.js";
+import { createReadRegisters, type Register } from "../history/registers.js";
 import { valueRead, valueWritten } from "../model/register.js";
 import { quantile, sortNumbers } from "../quantile.js";
 import { listTrials, markLoad } from "../run/run-record.js";
@@ -64,9 +64,9 @@ export const checkStaleness = (history: History): CheckResult<StalenessDetails> 
     trials: trialStarts.map(() => ({ reads: 0, stale: 0 })),
   };
   const context = { columns: columnsOf(history), isLoad: markLoad(history), trialStarts };
-  for (const register of createRegisters(history)) {
+  for (const register of createReadRegisters(history)) {
     if (register.isForeign) tally.ambiguous += register.returned.length;
-    else if (register.returned.length > 0) judgeReads(register, tally, context);
+    else judgeReads(register, tally, context);
   }
 
   tally.found.sort(
