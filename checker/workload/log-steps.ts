@@ -7,7 +7,7 @@
  */
 
 import { isArray, isObject, type Json, sameJson } from "../base/json.js";
-import { countBelow } from "../base/lists.js";
+import { addTo, countBelow } from "../base/lists.js";
 import { formatShort } from "../counterexample/counterexample.js";
 import { Interner } from "../history/canonical.js";
 import { copyOperation, type History, type Operation } from "../history/operation.js";
@@ -91,18 +91,18 @@ class StepReader {
   }
 
   listPolls(): readonly Poll[] {
-    const polled = new Map(this.#unplaced.map((i) => [this.#polls[i]!.key, new Set<number>()]));
-    for (const { key, messages } of this.#polls) {
-      const offsets = polled.get(key);
-      for (const pair of offsets === undefined ? [] : messages) offsets?.add(pair[0]);
+    const starts = new Map<string, number[]>();
+    for (const i of this.#unplaced) {
+      const { key, messages } = this.#polls[i]!;
+      addTo(starts, key, messages[0]![0]);
     }
-    const ascending = new Map(Array.from(polled, ([key, offsets]) => [key, sortNumbers(offsets)]));
+    const logs = new Map(Array.from(starts, ([key, offsets]) => [key, new Predecessors(offsets)]));
+    for (const { key, messages } of this.#polls) logs.get(key)?.add(messages);
 
     for (const i of this.#unplaced) {
       const poll = this.#polls[i]!;
       const [first] = poll.messages[0]!;
-      const offsets = ascending.get(poll.key)!;
-      const previous = offsets[countBelow(offsets, first) - 1];
+      const previous = logs.get(poll.key)!.of(first);
       const from = previous === undefined ? Math.min(first, 0) : previous + 1;
       this.#polls[i] = { ...poll, from };
     }
@@ -110,7 +110,7 @@ class StepReader {
   }
 
   #takeWholePoll(op: Operation): void {
-    for (const [key, part] of this.#listLogs(op, op.result)) {
+    for (const [key, part] of Object.entries(this.#toLogs(op, op.result))) {
       const { from, committed, messages = null } = isObject(part) ? part : {};
       if (typeof from !== "number") return this.#refuse(op, part, "from and messages");
 
@@ -132,19 +132,18 @@ class StepReader {
       return this.#refuse(op, op.result, `an answer to each step of ${formatShort(op.value)}`);
     }
 
-    for (const [i, step] of steps.entries()) {
-      const [name, ...operands] = toList(step);
+    for (let i = 0; i < steps.length; i++) {
+      const step = toList(steps[i]);
       const answer = toList(answers[i]);
-      const hasOperands = operands.some((operand) => operand !== null);
-      if (name === "send" && operands.length === 2) this.#takeSend(op, operands, answer);
-      else if (name === "poll" && !hasOperands) this.#takePoll(op, answer);
-      else this.#refuse(op, step, "[send key message] or [poll]");
+      if (step[0] === "send" && step.length === 3) this.#takeSend(op, step, answer);
+      else if (step[0] === "poll" && step.every(isNameOrNull)) this.#takePoll(op, answer);
+      else this.#refuse(op, steps[i]!, "[send key message] or [poll]");
     }
   }
 
-  #takeSend(op: Operation, operands: readonly Json[], answer: readonly Json[]): void {
-    const [log = null, message = null] = operands;
-    const [offset = null] = toList(answer[2]);
+  #takeSend(op: Operation, step: readonly Json[], answer: readonly Json[]): void {
+    const { 1: log = null, 2: message = null } = step;
+    const offset = toList(answer[2])[0] ?? null;
     if (op.type === "ok" && !sameJson(answer, ["send", log, [offset, message]])) {
       return this.#refuse(op, answer, `the offset of ${formatShort(["send", log, message])}`);
     }
@@ -168,7 +167,7 @@ class StepReader {
 
   /** An operation of unknown outcome may have received messages before it was given up. */
   #takePoll(op: Operation, answer: readonly Json[]): void {
-    const [name, logs = null] = answer;
+    const { 0: name, 1: logs = null } = answer;
     if (op.type === "fail" || (op.type === "info" && name !== "poll")) return;
     if (name !== "poll" || answer.length > 2) return this.#refuse(op, answer, "[poll messages]");
     if (op.type === "ok" && answer.length < 2) {
@@ -181,8 +180,9 @@ class StepReader {
     if (!this.#hasGroups || this.#assigned.has(op.process)) {
       this.#positions.set(op.process, positions);
     }
-    for (const [key, pairs] of this.#listLogs(op, logs)) {
-      const messages = this.#listMessages(op, pairs);
+    const byLog = this.#toLogs(op, logs);
+    for (const key of Object.keys(byLog)) {
+      const messages = this.#listMessages(op, byLog[key]!);
       if (messages.length === 0) continue;
 
       const from = positions.get(key);
@@ -192,10 +192,10 @@ class StepReader {
     }
   }
 
-  #listLogs(op: Operation, logs: Json): readonly (readonly [key: string, part: Json])[] {
-    if (isObject(logs)) return Object.entries(logs);
+  #toLogs(op: Operation, logs: Json): { readonly [key: string]: Json } {
+    if (isObject(logs)) return logs;
     if (logs !== null) this.#refuse(op, logs, "messages by log");
-    return [];
+    return {};
   }
 
   #listMessages(op: Operation, pairs: Json): Poll["messages"] {
@@ -208,6 +208,37 @@ class StepReader {
     this.problem ??= { op, why: `${formatShort(found)} cannot be read (expected ${expected})` };
   }
 }
+
+/**
+ * Finds the highest polled offset below each of some offsets of a log. Every reader polls every
+ * message, so it does not keep the others.
+ */
+class Predecessors {
+  readonly #offsets: Float64Array;
+  /** For each of `#offsets`, the highest polled offset from the one before it on, and below it. */
+  readonly #highest: Float64Array;
+
+  /** Each of the offsets must be among the polled ones. */
+  constructor(offsets: readonly number[]) {
+    this.#offsets = sortNumbers(new Set(offsets));
+    this.#highest = this.#offsets.map(() => Number.NEGATIVE_INFINITY);
+  }
+
+  add(messages: Poll["messages"]): void {
+    for (const { 0: offset } of messages) {
+      const next = countBelow(this.#offsets, offset + 1);
+      if (next === this.#highest.length) continue;
+      this.#highest[next] = Math.max(this.#highest[next]!, offset);
+    }
+  }
+
+  of(offset: number): number | undefined {
+    const highest = this.#highest[countBelow(this.#offsets, offset)]!;
+    return Number.isFinite(highest) ? highest : undefined;
+  }
+}
+
+const isNameOrNull = (part: Json, position: number): boolean => position === 0 || part === null;
 
 const toList = (value: Json | undefined): readonly Json[] => (isArray(value) ? value : []);
 
