@@ -46,3 +46,13 @@ test("a workload is suggested if the search runs out of its budget", async () =>
   expect(await check(lines, "--steps-max", "1")).toContain("--workload counter");
   expect(await check(lines)).not.toContain("--workload counter");
 });
+
+test("--steps-max, which an undecided model suggests, limits the search for that model", async () => {
+  const staleRead = "1 :invoke :read nil\n1 :ok :read 1";
+  const lines = [call("write", "1"), call("write", "2"), call("write", "1"), call("write", "3")];
+  const decide = (steps: string): Promise<string> =>
+    check([...lines, staleRead], "--expect", "sequential", "--steps-max", steps);
+
+  expect(await decide("1")).toMatch(/^UNKNOWN.*--steps-max/s);
+  expect(await decide("1000")).toMatch(/^VALID/);
+});
