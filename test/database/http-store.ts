@@ -45,7 +45,7 @@ const createStore = (answer: (request: Request) => Reply): Server =>
       );
   });
 
-/** Without sockets, so each reply arrives before a virtual clock advances. */
+/** Without sockets, so each reply arrives within two turns of the event loop. */
 export function serveInMemory(answer: (request: Request) => Reply, name: string): Endpoint {
   const server = createStore(answer);
   const ignore = (): void => undefined;

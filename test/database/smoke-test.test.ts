@@ -96,8 +96,11 @@ async function createProject(store: Store, open: typeof serveInMemory | typeof s
 
 /** A whole run in virtual time, from the file of the definition to the verdict. */
 async function runStore(store: Store, flags: GivenOptions = {}) {
-  const { dir, nodes } = await createProject(store, serveInMemory);
   const time = new VirtualTime();
+  // The client waits for a turn of the event loop before it uses a connection again. That takes no time here.
+  const after = time.after.bind(time);
+  time.after = (ms, action) => (time.hold(3), after(ms, action));
+  const { dir, nodes } = await createProject(store, serveInMemory);
   const cluster: ReachableCluster = {
     nodes,
     time,

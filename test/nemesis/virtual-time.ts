@@ -29,6 +29,11 @@ export class VirtualTime implements Time {
     });
   }
 
+  /** Keeps the clock where it is for this many turns of the event loop. */
+  hold(turns: number): void {
+    if (turns > 0) this.soon(() => this.hold(turns - 1));
+  }
+
   async advanceUntil<T>(done: Promise<T>): Promise<T> {
     let isDone = false;
     const finish = (): void => void (isDone = true);
