@@ -309,7 +309,7 @@ async function describeOwnStore(dir: string, givenFlags: InitFlags) {
       async (started, { definition, settings }) => {
         quorums = listAllQuorums(definition, settings);
         nodeCount = started.cluster.nodes.length;
-        process.stderr.write(`trying ${flags.client ?? describeRequests(tried)}\n`);
+        process.stderr.write(hideInMessage(`trying ${flags.client ?? describeRequests(tried)}\n`));
         // If the smoke test fails, the error shows the requests as they have been corrected so far.
         const smokeTest: typeof started.smokeTest = (corrected) => {
           const templates = findTemplates(corrected);
@@ -359,7 +359,7 @@ async function describeOwnStore(dir: string, givenFlags: InitFlags) {
       const secrets =
         hideInMessage(suite) === suite
           ? ""
-          : `\nSecrets are hidden here. In the file, write them in place of each ${HIDDEN}.`;
+          : `\nSecrets are hidden here. In the file, write {env.NAME} in place of each ${HIDDEN}, and set the variable NAME to that secret.`;
       error.message += `\n\nNo file was written. ${advice}${files}${secrets}\n\n${suite}`;
     }
     throw error;

@@ -31,7 +31,7 @@ test("a failed init says that the secrets in its draft must be put back", async 
   const header = "-H 'Authorization: Bearer s3cr3t-t0ken'";
   const requests = REQUESTS.map((word) => word.replace("curl", `curl ${header}`));
   const { stderr } = await kvtestHere(["init", "--start", "x {prot}", ...requests], freshDir());
-  expect(stderr).toMatch(/write them in place of each \*{3}\.\n[^]*Bearer \*{3}/);
+  expect(stderr).toMatch(/write {env\.NAME} in place of each \*{3}, .*\n[^]*Bearer \*{3}/);
   expect(stderr).not.toContain("s3cr3t");
 });
 

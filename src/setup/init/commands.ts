@@ -152,7 +152,7 @@ function readRedisCli(lines: Pasted<string>): PastedTemplates {
         throw refuse(
           f,
           line,
-          `expected no option but -h, -p, -c and those for TLS, found ${flag}; a password goes into REDISCLI_AUTH`,
+          `expected no option but -h, -p, -c and those for TLS, found ${flag}; leave a password out, and export it as REDISCLI_AUTH before you run init`,
         );
       }
     }
