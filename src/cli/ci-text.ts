@@ -11,7 +11,7 @@ import {
   listSituationLines,
   listUnreached,
 } from "../../checker/run/situations.js";
-import { describeKnown, formatKnownBlock } from "../diagnosis/defects.js";
+import { describeKnown, formatKnownList } from "../diagnosis/defects.js";
 import { escapeInvisible } from "../diagnosis/format.js";
 import type { Outline } from "../diagnosis/outline.js";
 import { RUN_FILES } from "../directory/files.js";
@@ -37,8 +37,6 @@ import { paint, type Style } from "./verdict-text.js";
 const MARKS = { pass: "valid", fail: "invalid", unknown: "unknown" } as const;
 const WORDS = { pass: "pass", fail: "FAIL", unknown: "UNKNOWN" } as const;
 
-const ACCEPT = "To fail only for other defects, put this into the suite.";
-const HIDES_ALL = "An entry without a trigger hides every failure of that name.";
 const ANY_DEFECT =
   "This test passes with any defect, and stops at the first. To accept only this one and search on, list it under known in place of expected.";
 
@@ -77,13 +75,8 @@ export function formatTestResult(result: TestResult, style: Style, isVerbose = f
   const heading = `${mark} ${escapeInvisible(headline)}`;
   if (isViolation && !isVerbose && outline && defects.length > 0) {
     const answers = indent(wrap(formatAnswers(outline.scorecard), style.columns - 2));
-    const accepting = [
-      ...field(
-        "to accept",
-        defects.every(({ trigger }) => trigger) ? ACCEPT : `${ACCEPT} ${HIDES_ALL}`,
-      ),
-      ...formatKnownBlock(known, defects).map((line) => `             ${escapeInvisible(line)}`),
-    ];
+    // It is not wrapped, so that it can be copied into the suite.
+    const accepting = [`  to accept  ${escapeInvisible(formatKnownList(known, defects))}`];
     const shared = [
       ...answers,
       ...remarks,

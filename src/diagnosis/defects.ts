@@ -214,26 +214,27 @@ export function describeKnown(known: KnownResult): string {
   const { defect, trigger, note, count, trials } = known;
   const remark = note === undefined ? "" : ` (${note})`;
   if (trials < count) return `${nameDefect(defect, trigger)}, outside of the trials${remark}`;
-  if (trials === 0)
+  if (trials === 0) {
     return `${defect}${remark} could not show, because there was no trial${describeWith(trigger)}`;
+  }
 
   const counted = `${defect}, in ${describeShare(known)}${describeWith(trigger)}${remark}`;
   return count > 0 ? counted : `${counted}. If it is fixed, remove it from known`;
 }
 
-/** The lines of YAML that accept the defects of a failed test, after those that it accepts already. */
-export function formatKnownBlock(
-  known: readonly KnownDefect[],
-  defects: readonly Defect[],
-): readonly string[] {
-  const added = defects.map(
-    ({ name, trigger }): KnownDefect => ({ defect: name, trigger: trigger?.trait }),
-  );
+/**
+ * The line of YAML that accepts the defects of a failed test, after those that it accepts already. A known
+ * defect gets no reruns, so what only those have shown needs no entry.
+ */
+export function formatKnownList(known: readonly KnownDefect[], defects: readonly Defect[]): string {
+  const added = defects
+    .filter(({ count }) => count > 0)
+    .map(({ name, trigger }): KnownDefect => ({ defect: name, trigger: trigger?.trait }));
   const entries = [...known, ...added].map(({ defect, trigger, note }) => {
     const fields = Object.entries({ defect, trigger, note: note && JSON.stringify(note) });
-    return `  - { ${fields.flatMap(([name, value]) => (value ? `${name}: ${value}` : [])).join(", ")} }`;
+    return `{ ${fields.flatMap(([name, value]) => (value ? `${name}: ${value}` : [])).join(", ")} }`;
   });
-  return ["known:", ...entries];
+  return `known: [${entries.join(", ")}]`;
 }
 
 /** Such as `It shows in 9 of 20 reruns. 31 passes will confirm a fix, in about 25 s.` */

@@ -162,13 +162,18 @@ function explainUnknown({
   return { title: "neither passed nor failed", reason: reasons.join(" ") };
 }
 
+export const NO_FAULTS: Untested = {
+  what: ["faults"],
+  why: "none was injected; see --nemesis",
+  isOptIn: true,
+};
+
 function listUntested({ verdicts }: RunVerdict): readonly Untested[] {
   const completion = findDetails(verdicts, "completed");
   if (completion === null) return [];
 
   const hasNoFault = findDetails(verdicts, "tested")?.began === 0;
-  const faults = { what: ["faults"], why: "none was injected; see --nemesis", isOptIn: true };
-  return [...(hasNoFault ? [faults] : []), ...completion.untested];
+  return [...(hasNoFault ? [NO_FAULTS] : []), ...completion.untested];
 }
 
 /** Lists as many of the items as fit into `columns`, at least one, and counts the others. */

@@ -1,6 +1,6 @@
 /** What a search keeps of each run, and how it tells several runs as one. */
 
-import { groupBy, sortBy, sumBy, uniqBy } from "es-toolkit";
+import { groupBy, isEqual, sortBy, sumBy, uniqBy } from "es-toolkit";
 import { formatCount, formatNumber } from "../../checker/base/text.js";
 import { findDetails } from "../../checker/checks.js";
 import type { Untested } from "../../checker/run/completion.js";
@@ -22,7 +22,13 @@ import {
   type SuiteViolation,
   summarizeFailure,
 } from "../diagnosis/defects.js";
-import { describeLogged, joinTitles, type Outline, outlineVerdict } from "../diagnosis/outline.js";
+import {
+  describeLogged,
+  joinTitles,
+  NO_FAULTS,
+  type Outline,
+  outlineVerdict,
+} from "../diagnosis/outline.js";
 import { joinWorkloads } from "../diagnosis/scorecard.js";
 import { sortByHarm } from "../diagnosis/signature.js";
 import { countTabulated } from "../diagnosis/trial-table.js";
@@ -141,6 +147,12 @@ export function joinClusters(
     why: `no verdict, as in ${summary?.command ?? "one that did not start"}: ${because}`,
   }));
 
+  // A cluster that goes around a known defect may have had no fault, while others have.
+  const reached = sumReached(listSummaries(counted).map((run) => run.outline.reached));
+  const gaps = runs
+    .flatMap((run) => run.outline.untested)
+    .filter((gap) => reached === null || !isEqual(gap, NO_FAULTS));
+
   return {
     dir,
     command: defects[0]?.command ?? command,
@@ -157,12 +169,9 @@ export function joinClusters(
       expected,
       notes: joinNotes(listSummaries(all)),
       excuses: joinIfAny(listSummaries(all).flatMap((run) => run.outline.excuses ?? [])),
-      reached: sumReached(listSummaries(counted).map((run) => run.outline.reached)),
+      reached,
       scorecard: joinWorkloads(scored),
-      untested: sortBy<Untested>(
-        [...untested, ...runs.flatMap((run) => run.outline.untested)],
-        [({ isLargest }) => Number(!isLargest)],
-      ),
+      untested: sortBy<Untested>([...untested, ...gaps], [({ isLargest }) => Number(!isLargest)]),
       replies: Object.fromEntries(runs.flatMap((run) => Object.entries(run.outline.replies ?? {}))),
       outcomes:
         (drawn.length > 0 ? ofDrawn : "") +

@@ -231,8 +231,9 @@ export function judgeSearch(
   const open = lacks.filter((lack) => waive(lack) === null);
   if (open.length === 0 && passed.length > 0) return conclude("valid", passed);
 
-  if (passed.length === 0 && known.length > 0)
+  if (passed.length === 0 && known.length > 0) {
     return { ...conclude("unknown", []), missing: ENDED_BY_KNOWN };
+  }
 
   // A cluster that has no verdict, or did not start, explains why the others fell short.
   const unrepeated = open.flatMap((lack) => (lack.kind === "verdict" ? lack.cluster : []));

@@ -53,7 +53,7 @@ test("a new defect of the same name fails it, even with --fail-fast, and the gat
 
   expect(exitCode, stdout).toBe(1);
   expect(stdout).toMatch(/lost-writes, in \d+ of \d+ trials? without a restart/);
-  expect(stdout).toMatch(/trigger: restart, note: "no log" }\n +- { defect: lost-writes }/);
+  expect(stdout).toMatch(/trigger: restart, note: "no log" }, { defect: lost-writes }/);
 });
 
 test("a gate says that a known defect no longer shows", async () => {

@@ -15,8 +15,10 @@ createServer(async (request, response) => {
   const { method, url: key } = request;
   const body = await text(request).catch(() => null);
   if (body === null) return;
-  if (method === "GET")
-    return void response.writeHead(values.has(key) ? 200 : 404).end(values.get(key));
+  if (method === "GET") {
+    response.writeHead(values.has(key) ? 200 : 404).end(values.get(key));
+    return;
+  }
 
   const isDropped =
     bugs.includes("drops") && ++writes >= 30 && writes % 5 === 0 && !values.has(key);

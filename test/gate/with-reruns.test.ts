@@ -80,8 +80,9 @@ const createGate = (label: JobLabel | null, signatures = ["hang"]): Policy =>
 test("the reruns of all defects together get a third of the clusters", () => {
   const gate = createGate(WALK, ["hang", "lost-writes"]);
   const others: ClusterState[] = [];
-  while (others.length < 12)
+  while (others.length < 12) {
     others.push(toCluster(gate.next({ ...STATE, others })!, others.length));
+  }
 
   expect(countBy(others, ({ job }) => job!.share)).toEqual({
     usual: 8,

@@ -2,6 +2,8 @@
 
 import { expect, test } from "vitest";
 import { formatTestResult } from "../../src/cli/ci-text.js";
+import { formatKnownList } from "../../src/diagnosis/defects.js";
+import { NO_FAULTS } from "../../src/diagnosis/outline.js";
 import { diagnose } from "../../src/diagnosis/violations.js";
 import { describeFailure } from "../../src/gate/test-result.js";
 import type { RunSummary } from "../../src/record/cluster.js";
@@ -118,4 +120,23 @@ test("two workloads of registers have one answer to each question, which is the 
   expect(scorecard.filter(({ name }) => name.includes("linearizable"))).toMatchObject([
     { name: "linearizable", answer: "no" },
   ]);
+});
+
+test("a search has had faults if any of its clusters has", () => {
+  const calm = {
+    ...wrong,
+    findings: [],
+    outline: { ...wrong.outline, reached: null, untested: [NO_FAULTS] },
+  };
+  const listGaps = (runs: readonly (typeof wrong)[]) =>
+    joinClusters(runs.map(toCluster), runs.map(toCluster)).outline.untested;
+
+  expect([listGaps([calm]), listGaps([calm, wrong])]).toEqual([[NO_FAULTS], []]);
+});
+
+test("a defect that only reruns have shown gets no entry among the known ones", () => {
+  const found = [toCluster(crashed)];
+  const { defects } = joinClusters(found, found, { reruns: { clusters, baselines: new Map() } });
+
+  expect(formatKnownList([], defects)).toBe("known: [{ defect: crash-01 }]");
 });

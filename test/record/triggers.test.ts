@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 import { parse } from "yaml";
 import { draw } from "../../checker/base/random.js";
 import type { KnownDefect } from "../../src/core/traits.js";
-import { describeCount, type Failure, formatKnownBlock } from "../../src/diagnosis/defects.js";
+import { describeCount, type Failure, formatKnownList } from "../../src/diagnosis/defects.js";
 import { concludeSearch } from "../../src/gate/conclusion.js";
 import { listDetours } from "../../src/gate/go-around.js";
 import type { RunSummary } from "../../src/record/cluster.js";
@@ -193,9 +193,9 @@ test("the list that a failed gate prints makes the same records pass, and the pa
     ),
   ]);
 
-  const { known } = parse(
-    formatKnownBlock([{ defect: "hang", note: "see: #12" }], defects).join("\n"),
-  ) as { known: KnownDefect[] };
+  const { known } = parse(formatKnownList([{ defect: "hang", note: "see: #12" }], defects)) as {
+    known: KnownDefect[];
+  };
   const shares = [{ name: "usual", subject: "0", share: 1, effects: [] }];
   const { status, outline } = concludeSearch({ shares, untested: [], known }, records, new Map());
   expect([status, outline.title]).toEqual(["valid", "no new defect, 2 known ones"]);
