@@ -1,5 +1,7 @@
 /** Renders one test on the page of its suite: its answers and its defects, and then all that it has tried. */
 
+import { isEqual } from "es-toolkit";
+import { NO_FAULTS } from "../diagnosis/outline.js";
 import { existsSync } from "node:fs";
 import { join, relative } from "node:path";
 import { formatCount, formatDuration } from "../../checker/base/text.js";
@@ -133,7 +135,9 @@ export async function renderEvidence(test: ShownTest): Promise<Html> {
 const listUntested = (lanes: readonly Lane[]): readonly Untested[] =>
   lanes
     .filter(({ cluster }) => cluster.whole === undefined && !isOfReruns(cluster))
-    .flatMap(({ cluster }) => cluster.summary?.outline.untested ?? []);
+    .flatMap(({ cluster }) => cluster.summary?.outline.untested ?? [])
+    // Whether the whole search had no fault is in its own outline.
+    .filter((gap) => !isEqual(gap, NO_FAULTS));
 
 async function renderSearch(test: ShownTest): Promise<Html> {
   const { id, lanes, renderHeading } = test;
