@@ -1,9 +1,8 @@
 /** Renders one test on the page of its suite: its answers and its defects, and then all that it has tried. */
 
-import { isEqual } from "es-toolkit";
-import { NO_FAULTS } from "../diagnosis/outline.js";
 import { existsSync } from "node:fs";
 import { join, relative } from "node:path";
+import { isEqual } from "es-toolkit";
 import { formatCount, formatDuration } from "../../checker/base/text.js";
 import type { Untested } from "../../checker/run/completion.js";
 import { describeExcuse } from "../../checker/run/excuses.js";
@@ -19,6 +18,7 @@ import {
   listDistinct,
 } from "../diagnosis/defects.js";
 import { capitalize } from "../diagnosis/format.js";
+import { NO_FAULTS } from "../diagnosis/outline.js";
 import type { Score } from "../diagnosis/scorecard.js";
 import { listParagraphs } from "../diagnosis/story-text.js";
 import { findKnown, hasOnlyKnown } from "../record/known.js";

@@ -15,10 +15,18 @@ const FOREVER_MS = 2 ** 31 - 1;
 
 /** `connect` is called for the first request, and again after the node has closed the connection. */
 export function openHttp({ host, port }: Address, connect: () => Duplex): Connection {
+  // undici reports the last error of a socket. An alert of TLS comes before its end, and says more.
+  let firstError: CodedError | undefined;
+  const explain = (error: CodedError): Error => {
+    const cause = isEarlyEnd(error) ? (firstError ?? error) : error;
+    return isEarlyEnd(cause) ? createReset() : cause;
+  };
+
   const client = new Client(`http://${host.includes(":") ? `[${host}]` : host}:${port}`, {
     connect(_, onSocket) {
       // undici takes the socket only after this call, and then finds an earlier error by itself.
-      const socket = connect().on("error", () => undefined);
+      firstError = undefined;
+      const socket = connect().on("error", (error) => void (firstError ??= error));
       queueMicrotask(() => onSocket(null, socket as Parameters<typeof onSocket>[1] & object));
     },
     // The caller has its own timeouts, and a node decides by itself when a connection is idle.
@@ -31,7 +39,8 @@ export function openHttp({ host, port }: Address, connect: () => Duplex): Connec
   return {
     send: ({ method, path, headers, body }: Exchange["request"], limits: Limits) =>
       new Promise((resolve, reject) => {
-        client.dispatch({ method, path, headers, body }, new ReplyReader(limits, resolve, reject));
+        const reader = new ReplyReader(limits, resolve, (error) => reject(explain(error)));
+        client.dispatch({ method, path, headers, body }, reader);
       }),
     close: () => client.destroy(createReset(), () => undefined),
   };
@@ -42,6 +51,9 @@ const createReset = (): Error => Object.assign(new Error("socket hang up"), { co
 
 /** The codes with which undici reports that. */
 const EARLY_ENDS: readonly unknown[] = ["UND_ERR_SOCKET", "UND_ERR_RES_CONTENT_LENGTH_MISMATCH"];
+
+type CodedError = Error & { readonly code?: unknown };
+const isEarlyEnd = ({ code }: CodedError): boolean => EARLY_ENDS.includes(code);
 
 class ReplyReader implements Dispatcher.DispatchHandler {
   readonly #limits: Limits;
@@ -99,7 +111,7 @@ class ReplyReader implements Dispatcher.DispatchHandler {
     });
   }
 
-  onResponseError(_: unknown, error: Error & { readonly code?: unknown }): void {
-    this.#reject(EARLY_ENDS.includes(error.code) ? createReset() : error);
+  onResponseError(_: unknown, error: Error): void {
+    this.#reject(error);
   }
 }
