@@ -1,6 +1,9 @@
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
 import { expect, test } from "vitest";
+import { EXCUSES } from "../../checker/run/excuses.js";
 import { ADVICE } from "../../src/diagnosis/advice.js";
-import { kvtestHere } from "../cli/kvtest.js";
+import { kvtestHere, repoRoot } from "../cli/kvtest.js";
 import { isShown, listAnchors, listBlocks, listCommands, PAGES, readPage } from "./pages.js";
 
 test("a console block is split into commands, and dots in its output stand for anything", () => {
@@ -90,4 +93,13 @@ test("each of the README's four uses stands in a block that a test runs, perhaps
     tested.some((line) => command.split(" ").every((word) => line.includes(word)));
 
   expect(uses.map(([, command]) => isTested(command!))).toEqual([true, true, true, true]);
+});
+
+test("the manual lists every excuse", () => {
+  const manual = readFileSync(join(repoRoot, "src/docs/verdicts.md"), "utf8");
+  const listed = [...manual.matchAll(/^\| `([a-z-]+)` \| [^|]+ \| (declared|measured) \|/gm)];
+
+  expect(listed.map(([, reason, basis]) => [reason, basis])).toEqual(
+    Object.entries(EXCUSES).map(([reason, { basis }]) => [reason, basis]),
+  );
 });

@@ -37,6 +37,7 @@ const TEST_FILES = [
 const GATE_TESTS = [
   "gate/test-result",
   "record/weigh",
+  "record/triggers",
   "search/evidence",
   "gate/conclusion",
   "gate/policy",

@@ -1,10 +1,8 @@
 /** What records are worth, and that no bad event in them is lost on the way to the result. */
 
-import { readFileSync } from "node:fs";
-import { join } from "node:path";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import { EXCUSE_REASONS, EXCUSES, type Excuse } from "../../checker/run/excuses.js";
+import { EXCUSE_REASONS, type Excuse } from "../../checker/run/excuses.js";
 import { TRIAL_ENDS, type TrialEnd } from "../../src/core/trial.js";
 import { canConclude, concludeSearch, type SearchScope } from "../../src/gate/conclusion.js";
 import {
@@ -16,8 +14,8 @@ import {
   STOPPERS,
 } from "../../src/record/cluster.js";
 import type { SearchRecord } from "../../src/record/records.js";
+import type { TrialRecord } from "../../src/record/trial.js";
 import { selectClusters, type Worth, weighRecords } from "../../src/record/weigh.js";
-import { repoRoot } from "../cli/kvtest.js";
 import { recordCluster, recordTrial } from "../search/search-records.js";
 import { rounds } from "../support/rounds.js";
 
@@ -99,6 +97,21 @@ test("a policy may judge a history in its own way", () => {
     { standing: "passed", because: "a result" },
     { worth: "counts" },
   ]);
+});
+
+test("a known defect leaves its trials their worth, and makes up for nothing else", () => {
+  const weigh = (trial: Partial<TrialRecord>, end: ClusterEnd = { kind: "judged" }) => {
+    const records = [recordTrial(0, trial), recordCluster(0, "invalid", { end })];
+    const { clusters, trials } = weighRecords(records, (one) => ({ ...one, isKnown: true }));
+    return `${clusters[0]!.standing}, ${trials[0]!.worth}`;
+  };
+
+  expect([
+    weigh({}),
+    weigh({ end: "cut" }),
+    weigh({ end: "no-takeover" }),
+    weigh({}, { kind: "judged", sign: "wait-in-vain" }),
+  ]).toEqual(["known, counts", "known, cut-short", "suspect, doubtful", "suspect, doubtful"]);
 });
 
 const SCOPE: SearchScope = {
@@ -206,14 +219,5 @@ test("for any records, each bad event is a defect, prevents a pass, or stands in
       }
     }),
     { numRuns: rounds(2000) },
-  );
-});
-
-test("the manual lists every excuse", () => {
-  const manual = readFileSync(join(repoRoot, "src/docs/verdicts.md"), "utf8");
-  const listed = [...manual.matchAll(/^\| `([a-z-]+)` \| [^|]+ \| (declared|measured) \|/gm)];
-
-  expect(listed.map(([, reason, basis]) => [reason, basis])).toEqual(
-    Object.entries(EXCUSES).map(([reason, { basis }]) => [reason, basis]),
   );
 });
