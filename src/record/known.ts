@@ -8,15 +8,15 @@ import type { Judge } from "./weigh.js";
 
 /**
  * Gives each failure of a run the traits of its trials. A cluster of a search ends with the trial that has
- * failed, whereas a `whole` test goes on, and its later trials are no trigger.
+ * failed, whereas a whole test `goesOn`, and its later trials are no trigger.
  */
 export function addTraits(
   run: RunSummary,
   trials: readonly Pick<TrialReport, "traits">[],
-  isWhole: boolean,
+  goesOn: boolean,
 ): RunSummary {
   const addTo = (failure: Failure): Failure => {
-    const count = isWhole ? Math.min(...failure.trials) + 1 : Infinity;
+    const count = goesOn ? Math.min(...failure.trials) + 1 : Infinity;
     const traits = trials.slice(0, count).findLast((one) => one.traits !== undefined)?.traits;
     return { ...failure, traits };
   };
