@@ -165,3 +165,7 @@ export function identifyCause(exit: LoggedExit): string {
   // How long kvtest has waited for a node says nothing about the node.
   return form || exit.status.replace(/ within .*/, "");
 }
+
+/** Whether the error with which the node has ended says that its port was taken. */
+export const lacksPort = (exit: LoggedExit): boolean =>
+  /address (?:is )?already in use|EADDRINUSE/i.test(readCause(exit).why);

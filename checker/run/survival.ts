@@ -7,7 +7,7 @@ import { finishSentence } from "../sentence.js";
 import type { CheckResult } from "../verdict.js";
 import { reportsDefect } from "./error-reports.js";
 import { excuseOnce, joinIfAny } from "./excuses.js";
-import { identifyCause, quoteCause, readCause } from "./exit-cause.js";
+import { identifyCause, lacksPort, quoteCause, readCause } from "./exit-cause.js";
 import { faultIntervals } from "./fault-times.js";
 import { type Blame, blameMachine } from "./machine.js";
 import type { RunRecord } from "./run-record.js";
@@ -147,7 +147,7 @@ function findExcuse(exit: RecordedExit, history: History, record: RunRecord): Bl
 
   // The remaining excuses are for a node that did not start again, and has not crashed in its start.
   if (state === "running" || hasCrashed(exit)) return null;
-  if (/address (?:is )?already in use|EADDRINUSE/i.test(readCause(exit).why)) {
+  if (lacksPort(exit)) {
     return { reason: "port-in-use", why: "its port was not free" };
   }
 

@@ -7,7 +7,7 @@ import { statSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { errorMessage } from "../../checker/base/text.js";
 import { reportsFailure } from "../../checker/run/error-reports.js";
-import { readCause } from "../../checker/run/exit-cause.js";
+import { lacksPort, readCause } from "../../checker/run/exit-cause.js";
 import type { NodeExit } from "../../checker/run/run-record.js";
 import type { ProcessState, ProcessTarget } from "../../nemesis/host/process-group.js";
 import type { Address } from "../core/endpoint.js";
@@ -95,7 +95,8 @@ class EarlyExit extends NodeStartError {
     const hasCrashed =
       CRASH_SIGNALS.includes(status.signal ?? "") ||
       exit.log.some(reportsFailure) ||
-      readCause(exit).kind === "fatal";
+      // A store with a fixed port can run only once on a machine.
+      (readCause(exit).kind === "fatal" && !lacksPort(exit));
     if (hasCrashed) this.suspicion = { exit };
     this.status = status;
   }
