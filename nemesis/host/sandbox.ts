@@ -97,10 +97,11 @@ export const TIMEOUT_PROGRAM = '"$(command -v gnutimeout || echo timeout)"';
 const OUTSIDE = `
 env --ignore-signal=CHLD cat <&3 >/dev/null 2>&1 &
 mount -t proc proc /proc
+timeout=${TIMEOUT_PROGRAM}
 (echo $(($$ - 1)) >/proc/sys/kernel/ns_last_pid)
 script=$1
 shift
-exec ${TIMEOUT_PROGRAM} --foreground 0 sh -ec "$script" $! "$@"`;
+exec "$timeout" --foreground 0 sh -ec "$script" $! "$@"`;
 
 /**
  * The script that sets up the sandbox from within, and then runs the program. Its arguments are the
