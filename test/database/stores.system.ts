@@ -66,7 +66,12 @@ const runRefusing = (edit: (text: string) => string, more: readonly string[]) =>
   );
 
 test.runIf(HAS_NAMESPACES).each([
-  ["by a cached value is invalid", "cache", "", /^INVALID[^]*n[23] refused client/],
+  [
+    "by a cached value is invalid",
+    "cache",
+    "",
+    /^INVALID.*refused for an untrue reason[^]*(?:n[23] refused client|At n[23], a cas .* fails)/,
+  ],
   [
     "with 409 also when it is busy is valid",
     "busy",
