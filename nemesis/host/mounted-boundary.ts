@@ -46,7 +46,7 @@ export class MountedBoundary {
   }
 
   /**
-   * Lets go of the mounts, so that the next start makes new ones. An overlay does not notice changes
+   * Releases the mounts, so that the next start makes new ones. An overlay does not notice changes
    * from outside, so this must follow each of them. Programs that still run stay inside.
    */
   async unmount(): Promise<void> {

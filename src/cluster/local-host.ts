@@ -116,7 +116,7 @@ export interface NodeRunner {
    */
   hasForeignListener(at: Address): Promise<boolean>;
   /**
-   * Lets go of the mounts of the node's boundary, which stay from one start to the next. Call it after
+   * Releases the mounts of the node's boundary, which stay from one start to the next. Call it after
    * changing the node's files, and at the end.
    */
   unmount(): Promise<void>;

@@ -139,9 +139,9 @@ export function listDefects(run: DiagnosedRun, columns?: number): readonly Defec
   const { dir, config, violations, table } = run;
   return listDistinct(violations).map((found, place) => {
     const { signature: name, title } = found.violation;
-    const told = { title, text: tellStory(found), dir };
+    const shown = { title, text: tellStory(found), dir };
     const counts = { count: countTrials(violations, name), trials: countTabulated(table) };
-    return createDefect({ name, ...told, ...counts, run: config, place }, columns);
+    return createDefect({ name, ...shown, ...counts, run: config, place }, columns);
   });
 }
 

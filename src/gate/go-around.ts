@@ -13,7 +13,7 @@ import type { SubjectShare } from "../search/shares.js";
 /** One of so many clusters still has every trait, because other defects may need them too. */
 const CLUSTERS_PER_FULL = 6;
 
-/** What a search has learnt or was told: the traits to do without, and the signatures after which a cluster goes on. */
+/** What a search has learnt, or the suite states: the traits to do without, and the signatures after which a cluster goes on. */
 export function listDetours(
   records: readonly SearchRecord[],
   known: readonly KnownDefect[],

@@ -124,7 +124,7 @@ function selectEvidence({ records, wasRetried }: RecordedSearch): readonly Searc
   return wasRetried ? failed : settled;
 }
 
-/** The failures that the parts have told of, each with what its reruns have measured. */
+/** The failures that the parts have reported, each with what its reruns have measured. */
 const listBaselines = (attempts: readonly Attempt[]): RerunResults["baselines"] =>
   new Map(
     attempts.flatMap(({ defects, violations }) =>

@@ -23,7 +23,7 @@ export const measureStory = (text: StoryText): number => formatStory(text).lengt
 
 /**
  * Gives the shortest story that has this signature, which at least one of the clusters must have.
- * @param telling the folders of the clusters whose stories may be told. Default: all.
+ * @param telling the folders of the clusters whose stories may be chosen. Default: all.
  */
 export function explainDefect(
   signature: string,

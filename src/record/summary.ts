@@ -102,7 +102,7 @@ export interface RerunResults {
 export const locateFailure = (dir: string | null, signature: string): string =>
   `${dir}/${signature}`;
 
-/** How the failures of a test are told apart. */
+/** How the failures of a test are grouped into defects. */
 interface Grouping {
   /** Default: there were none. */
   readonly reruns?: RerunResults;

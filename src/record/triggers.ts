@@ -148,7 +148,8 @@ function findUnlikeliest(walks: readonly Walk[], avoided: readonly string[]): Tr
   });
   const compared = uniq(walks.flatMap(({ traits }) => traits)).map((trait) => {
     const [having, lacking] = partition(walks, ({ traits }) => traits.includes(trait));
-    const [a, b] = [count(having), count(lacking)];
+    const a = count(having);
+    const b = count(lacking);
     const luck = computeLuck(
       { hits: a.count, reruns: a.trials },
       { hits: b.count, reruns: b.trials },

@@ -16,7 +16,7 @@ export class RedisError extends Error {}
 
 async function createTemplate() {
   const { createClient, ErrorReply } = loadLibrary("@redis/client");
-  // Version 5 speaks RESP 2 by default. If it is told so, it sends HELLO before kvtest can log in.
+  // Version 5 speaks RESP 2 by default. With that option set, it sends HELLO before kvtest can log in.
   const isVersion5 = findLibrary("@redis/client")!.version.startsWith("5.");
   const template = createClient({
     RESP: isVersion5 ? undefined : 2,
