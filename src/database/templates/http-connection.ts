@@ -42,12 +42,15 @@ export function openHttp({ host, port }: Address, connect: () => Duplex): Connec
         const reader = new ReplyReader(limits, resolve, (error) => reject(explain(error)));
         client.dispatch({ method, path, headers, body }, reader);
       }),
-    close: () => client.destroy(createReset(), () => undefined),
+    close: () => client.destroy(CLOSED, () => undefined),
   };
 }
 
 /** The error of Node.js for a connection that has ended before its reply. */
 const createReset = (): Error => Object.assign(new Error("socket hang up"), { code: "ECONNRESET" });
+
+/** Each probe closes a connection, and Node.js would format the stack of a new error each time. */
+const CLOSED = createReset();
 
 /** The codes with which undici reports that. */
 const EARLY_ENDS: readonly unknown[] = ["UND_ERR_SOCKET", "UND_ERR_RES_CONTENT_LENGTH_MISMATCH"];
