@@ -85,16 +85,24 @@ export class AddressTranslation {
     const look = async (): Promise<void> => {
       const { pid } = nodes[index]!;
       let open: readonly Address[] = [];
+      let areRulesStale = true;
       while (remainingMs > 0 && isCurrent()) {
         // Listing the sockets is slow, so it waits for a sign that there is a new listener. The last
         // look needs none, because a listener may have taken the place of another.
         const isLast = remainingMs <= intervalMs;
         if (isLast || countUnconnected(pid) !== open.length) open = await listListeners(pid);
         for (const { host, port } of open) {
-          listeners.set(port, (listeners.get(port) ?? new Set()).add(host));
+          const hosts = listeners.get(port) ?? new Set();
+          areRulesStale ||= !hosts.has(host);
+          listeners.set(port, hosts.add(host));
         }
-        // If the update fails, the next look tries again.
-        if (isCurrent()) this.#update().catch(() => undefined);
+        if (areRulesStale && !this.#isClosed) {
+          // If the update fails, the next look tries again.
+          areRulesStale = await this.#update().then(
+            () => false,
+            () => true,
+          );
+        }
 
         const hasStarted = listeners.has(ports[index]!);
         if (hasStarted) remainingMs -= intervalMs;
