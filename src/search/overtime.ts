@@ -1,12 +1,13 @@
 /** For how long a search goes on after its time, and why. Pure. */
 
 import { maxBy, sumBy } from "es-toolkit";
+import { memoize } from "../../checker/base/memoize.js";
 import { estimateDuration, type Instruction, type Trial } from "../core/trial.js";
 import { drawTrial } from "../plan/shares.js";
 import { listTrialRecords, type SearchRecord } from "../record/records.js";
 import { isNeeded, type TrialRecord } from "../record/trial.js";
 import type { Overtime, SearchState } from "./policy.js";
-import type { SubjectShare } from "./shares.js";
+import type { SubjectShare, TrialShare } from "./shares.js";
 
 interface NeededShares {
   readonly all: readonly SubjectShare[];
@@ -29,6 +30,16 @@ export function findOvertime(
   return maxBy(longer, ({ ms }) => ms);
 }
 
+const listDrawn = memoize<TrialShare, Map<string, Trial>>(() => new Map());
+
+/** Each report of the progress asks for the same trials again, and drawing them takes long. */
+function recallTrial(share: TrialShare, request: Parameters<typeof drawTrial>[2]): Trial {
+  const drawn = listDrawn(share);
+  const key = JSON.stringify(request);
+  if (!drawn.has(key)) drawn.set(key, drawTrial(share.resolved, share.own, request));
+  return drawn.get(key)!;
+}
+
 const findFailover = (records: readonly SearchRecord[]): TrialRecord["failover"] =>
   listTrialRecords(records).findLast((one) => one.failover?.state === "known")?.failover;
 
@@ -40,7 +51,7 @@ function measurePace(shares: readonly SubjectShare[], records: readonly SearchRe
     const hasWaited = trial.end === "late" || trial.end === "waiting";
     if (share === undefined || !("own" in share) || !isNeeded(trial) || hasWaited) return [];
 
-    const drawn = drawTrial(share.resolved, share.own, { ...trial, failover });
+    const drawn = recallTrial(share, { ...trial, failover });
     return { tookMs: trial.tookMs, usualMs: estimateDuration([drawn]) };
   });
   const usualMs = sumBy(ended, (one) => one.usualMs);
@@ -70,7 +81,7 @@ function estimateTrials(
     const running = others.find(({ job }) => job?.share === share.name && isNeeded(job));
     const next = { number: 0, purpose: "situation", isShort: share.hasShortWalk } as const;
     const request = { ...(running?.job ?? next), failover };
-    return { trial: drawTrial(share.resolved, share.own, request), tookMs: running?.tookMs ?? 0 };
+    return { trial: recallTrial(share, request), tookMs: running?.tookMs ?? 0 };
   });
 
   const findTimeLeft = (measure: (trial: Trial) => number): number => {
