@@ -23,6 +23,9 @@ const isPreparing = process.env.npm_lifecycle_event === "prepare";
 const isBuilt = existsSync(fromRoot("dist/THIRD-PARTY-LICENSES.txt"));
 if (isPreparing && isBuilt && process.env.npm_command === "exec") process.exit();
 
+// The process of esbuild would spend a quarter of its few seconds on collecting garbage.
+process.env.GOGC = "off";
+
 /** The files in all bundles. */
 const bundled = new Set();
 const note = ({ metafile }) => {
@@ -39,29 +42,32 @@ const pureCheckers = {
     }),
 };
 
-const { compilePlots } = await createJiti(import.meta.url).import("./report/latency-plot.ts");
-note(
-  await build({
-    entryPoints: [fromRoot("src/report/page/main.ts")],
-    plugins: [pureCheckers],
-    define: { PLOTS: JSON.stringify(compilePlots()) },
-    outfile: fromRoot("dist/src/report/page.bundle.js"),
-    bundle: true,
-    minify: true,
-    format: "iife",
-    target: "es2022",
-    legalComments: "none",
-    metafile: true,
-    logLevel: "warning",
-  }),
-);
+/** The script and the style of the reports. */
+async function buildPage() {
+  const { compilePlots } = await createJiti(import.meta.url).import("./report/latency-plot.ts");
+  note(
+    await build({
+      entryPoints: [fromRoot("src/report/page/main.ts")],
+      plugins: [pureCheckers],
+      define: { PLOTS: JSON.stringify(compilePlots()) },
+      outfile: fromRoot("dist/src/report/page.bundle.js"),
+      bundle: true,
+      minify: true,
+      format: "iife",
+      target: "es2022",
+      legalComments: "none",
+      metafile: true,
+      logLevel: "warning",
+    }),
+  );
 
-await build({
-  entryPoints: [fromRoot("src/report/style.css")],
-  outfile: fromRoot("dist/src/report/style.css"),
-  minifyWhitespace: true,
-  logLevel: "warning",
-});
+  await build({
+    entryPoints: [fromRoot("src/report/style.css")],
+    outfile: fromRoot("dist/src/report/style.css"),
+    minifyWhitespace: true,
+    logLevel: "warning",
+  });
+}
 
 /** The programs and the package's exports. */
 const ENTRY_POINTS = [
@@ -90,9 +96,10 @@ const REQUIRE = {
 const REQUIRE_IN_NODE =
   'const require = globalThis.process?.getBuiltinModule?.("node:module").createRequire(import.meta.url);';
 
-const bundlePrograms = (names) =>
-  build({
-    entryPoints: names.map((name) => fromRoot(`${name}.ts`)),
+/** Also removes the files of earlier builds. */
+async function buildPrograms() {
+  const programs = await build({
+    entryPoints: ENTRY_POINTS.map((name) => fromRoot(`${name}.ts`)),
     absWorkingDir: fromRoot(""),
     outdir: fromRoot("dist"),
     outbase: fromRoot(""),
@@ -109,73 +116,83 @@ const bundlePrograms = (names) =>
     write: false,
     logLevel: "warning",
   });
-const programs = await bundlePrograms(ENTRY_POINTS);
-note(programs);
-const outputs = programs.outputFiles;
-for (const { path, text } of outputs) {
-  const lines = text.split("\n");
-  if (text.includes(" __require = ")) {
-    lines.splice(text.startsWith("#!") ? 1 : 0, 0, REQUIRE_IN_NODE);
+  note(programs);
+
+  const outputs = programs.outputFiles;
+  for (const { path, text } of outputs) {
+    const lines = text.split("\n");
+    if (text.includes(" __require = ")) {
+      lines.splice(text.startsWith("#!") ? 1 : 0, 0, REQUIRE_IN_NODE);
+    }
+    mkdirSync(dirname(path), { recursive: true });
+    writeFileSync(path, lines.join("\n"));
   }
-  mkdirSync(dirname(path), { recursive: true });
-  writeFileSync(path, lines.join("\n"));
+
+  const listFiles = (folder) =>
+    readdirSync(fromRoot(folder), { recursive: true }).map((name) => `${folder}/${String(name)}`);
+  const isOutput = (file) => outputs.some(({ path }) => path === fromRoot(file));
+  const SOURCES = ["checker", "nemesis", "src"];
+  for (const file of ["chunks", ...SOURCES].flatMap((folder) => listFiles(`dist/${folder}`))) {
+    if (/(?<!\.bundle)\.js(\.map)?$/.test(file) && !isOutput(file)) rmSync(fromRoot(file));
+  }
+
+  if (process.argv.includes("--modules")) {
+    await build({
+      entryPoints: SOURCES.flatMap(listFiles)
+        .filter((file) => file.endsWith(".ts") && !isOutput(`dist/${file.replace(/ts$/, "js")}`))
+        .map(fromRoot),
+      outdir: fromRoot("dist"),
+      outbase: fromRoot(""),
+      format: "esm",
+      target: "node20",
+      logLevel: "warning",
+    });
+  }
 }
-const listFiles = (folder) =>
-  readdirSync(fromRoot(folder), { recursive: true }).map((name) => `${folder}/${String(name)}`);
-const isOutput = (file) => outputs.some(({ path }) => path === fromRoot(file));
-const SOURCES = ["checker", "nemesis", "src"];
-for (const file of ["chunks", ...SOURCES].flatMap((folder) => listFiles(`dist/${folder}`))) {
-  if (/(?<!\.bundle)\.js(\.map)?$/.test(file) && !isOutput(file)) rmSync(fromRoot(file));
-}
-if (process.argv.includes("--modules")) {
+
+/** The JSON schemas of the files that users write and read. */
+async function writeSchemas() {
+  // Bundling these modules is many times faster than loading them with jiti.
+  const schemaModule = fromRoot("dist/json-schemas.mjs");
   await build({
-    entryPoints: SOURCES.flatMap(listFiles)
-      .filter((file) => file.endsWith(".ts") && !isOutput(`dist/${file.replace(/ts$/, "js")}`))
-      .map(fromRoot),
-    outdir: fromRoot("dist"),
-    outbase: fromRoot(""),
+    entryPoints: [fromRoot("src/setup/json-schemas.ts")],
+    outfile: schemaModule,
+    bundle: true,
+    packages: "external",
+    platform: "node",
     format: "esm",
-    target: "node20",
     logLevel: "warning",
   });
+  const { JSON_SCHEMAS } = await import(pathToFileURL(schemaModule).href);
+  rmSync(schemaModule);
+  for (const [name, schema] of Object.entries(JSON_SCHEMAS)) {
+    writeFileSync(fromRoot(`dist/${name}`), JSON.stringify(schema));
+  }
 }
 
-// Bundling these modules is many times faster than loading them with jiti.
-const schemaModule = fromRoot("dist/json-schemas.mjs");
-await build({
-  entryPoints: [fromRoot("src/setup/json-schemas.ts")],
-  outfile: schemaModule,
-  bundle: true,
-  packages: "external",
-  platform: "node",
-  format: "esm",
-  logLevel: "warning",
-});
-const { JSON_SCHEMAS } = await import(pathToFileURL(schemaModule).href);
-rmSync(schemaModule);
-for (const [name, schema] of Object.entries(JSON_SCHEMAS)) {
-  writeFileSync(fromRoot(`dist/${name}`), JSON.stringify(schema));
+/** Each is one file, so that it can be copied to a host without its packages. Some of those are CommonJS. */
+async function buildHostPrograms() {
+  const hostPrograms = await build({
+    entryPoints: ["cluster/host-agent", "cluster/guardian-process", "reference/server/main"].map(
+      (name) => fromRoot(`src/${name}.ts`),
+    ),
+    outdir: fromRoot("dist/host/src"),
+    outbase: fromRoot("src"),
+    bundle: true,
+    minify: true,
+    platform: "node",
+    format: "esm",
+    target: "node20",
+    banner: REQUIRE,
+    metafile: true,
+    legalComments: "none",
+    logLevel: "warning",
+  });
+  note(hostPrograms);
 }
 
-// Each program is one file, so that it can be copied to a host without its packages. Some of them
-// are CommonJS.
-const hostPrograms = await build({
-  entryPoints: ["cluster/host-agent", "cluster/guardian-process", "reference/server/main"].map(
-    (name) => fromRoot(`src/${name}.ts`),
-  ),
-  outdir: fromRoot("dist/host/src"),
-  outbase: fromRoot("src"),
-  bundle: true,
-  minify: true,
-  platform: "node",
-  format: "esm",
-  target: "node20",
-  banner: REQUIRE,
-  metafile: true,
-  legalComments: "none",
-  logLevel: "warning",
-});
-note(hostPrograms);
+mkdirSync(fromRoot("dist"), { recursive: true });
+await Promise.all([buildPrograms(), buildHostPrograms(), writeSchemas(), buildPage()]);
 
 // A test reads this list, to check that users do not install any of these packages too.
 const folders = [...bundled].flatMap(
