@@ -55,18 +55,12 @@ test("an invalid history is reported with its lines and exit code 254", async ()
 longTest("kvtest report --list lists the newest run first", async () => {
   const out = freshDir();
   expect((await kvtestHere(["report", "--list", out])).stdout).toContain("no runs");
+  // Outside of this repository, whose changed files would add lines to the list.
   for (const seed of ["1", "2"]) {
-    await kvtestHere([
-      "run",
-      "--simulate",
-      "--time-limit",
-      "1",
-      "--seed",
-      seed,
-      "--out",
+    await kvtestHere(
+      ["run", "--simulate", "--time-limit", "1", "--seed", seed, "--out", out, "--quiet"],
       out,
-      "--quiet",
-    ]);
+    );
   }
   const listed = (await kvtestHere(["report", "--list", out])).stdout.trim().split("\n");
   expect(listed).toHaveLength(2);

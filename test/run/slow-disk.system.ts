@@ -20,7 +20,7 @@ function defineStore(order: "early" | "late" | "rewrites" | "syncs"): string {
     args: [join(import.meta.dirname, "early-ack-store.mjs"), "{port}", "{data}", order],
   };
   const http = { read: { path: "/{key}" }, write: { path: "/{key}" } };
-  writeFileSync(join(dir, "db.yaml"), JSON.stringify({ name: order, start, http }));
+  writeFileSync(join(dir, "db.yaml"), JSON.stringify({ name: order, start, http, edgeCases: [] }));
   return dir;
 }
 
@@ -114,7 +114,7 @@ test.runIf(canRun)("without strace, a slow disk is refused before anything start
   symlinkSync("/bin/sh", join(dir, "sh"));
   const { exitCode, output } = await runInProject(
     dir,
-    [...RUN, "--network", "proxies", "--nemesis", "disk"],
+    [...RUN, "--network", "proxies", "--nemesis", "disk", "--quiet"],
     {
       PATH: dir,
     },
