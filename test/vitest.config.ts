@@ -8,6 +8,7 @@ import { availableParallelism } from "node:os";
 import { fileURLToPath } from "node:url";
 import { defaultExclude, defineConfig, type TestUserConfig } from "vitest/config";
 import { DefaultReporter, type TestModule, type TestSpecification } from "vitest/node";
+import { FLAGS_OF_WORKERS, OPTIONS_OF_SHORT_RUNS } from "./support/compiler-flags.js";
 import { hasAllTests } from "./support/rounds.js";
 
 const BROKEN_STORES = "test/run/broken-stores.system.ts";
@@ -31,30 +32,39 @@ const PURE_TESTS = [
 ];
 
 /**
- * Nearly every test of these files simulates whole runs, starts programs, searches for planted bugs or
- * estimates a probability. `npm test` leaves them to the system tests.
+ * Most tests of these files simulate whole runs, run commands, search for planted bugs or estimate a
+ * probability. `npm test` leaves them to the system tests.
  */
 const LONG_FILES = [
-  "test/audit/*.test.ts",
-  "test/check/judge-first-trials.test.ts",
-  "test/cli/{campaign,ci,outputs,summary,uses}.test.ts",
-  "test/diagnosis/{proofs,workload-proofs}.test.ts",
-  "test/gate/{draw-test,gate-model}.test.ts",
+  "test/{audit,check}/*.test.ts",
+  "test/checker/{isolation/repeats,model/scan}.test.ts",
+  "test/cli/{bugs,campaign,check-jepsen,check-model,ci,container,inert-text}.test.ts",
+  "test/cli/{options,outputs,saved-files,scorecard,summary,untrusted-run,uses,windows}.test.ts",
+  "test/config/{any-text,compose}.test.ts",
+  "test/database/{client-errors,copies,http-client,program-pool,smoke-test,tls}.test.ts",
+  "test/diagnosis/{proofs,trial-count,workload-proofs}.test.ts",
+  "test/directory/{damaged-gzip,history-file,unwritable}.test.ts",
+  "test/gate/{draw-test,gate-model,load,page,strength}.test.ts",
+  "test/library/{four-uses,user-code}.test.ts",
   "test/maelstrom/client.test.ts",
-  "test/plan/{operations,walk,walk-model}.test.ts",
-  "test/rerun/{planted,rerun-model}.test.ts",
-  "test/database/{client-errors,copies,program-pool,smoke-test}.test.ts",
-  "test/nemesis/ineffective-faults.test.ts",
+  "test/nemesis/{documentation,host/files,ineffective-faults,promotion}.test.ts",
+  "test/plan/{operations,trials,walk,walk-model}.test.ts",
+  "test/record/summary.test.ts",
   "test/reference/simulated-run.test.ts",
   "test/reference/server/{conformance,hunt/bugs,protocol/isolation}.test.ts",
-  "test/reference/server/protocol/{quorum-change,quorum-parts,raft-invariants}.test.ts",
+  "test/reference/server/protocol/{emptied-disk,quorum-change,quorum-parts,raft-invariants}.test.ts",
   "test/report/recount.test.ts",
-  "test/run/{answers,baseline,idle-partitions,leases,measurements,old-keys}.test.ts",
-  "test/run/{busy-machine,changed-nodes,final-reads,inconclusive,parking,serving}.test.ts",
-  "test/run/{read-back,read-back-services,recovery,recovery-limit,recovery-stages}.test.ts",
-  "test/run/{sought,survival,trial-evidence,trials}.test.ts",
-  "test/sweep/{parts,recommendation,sweep-model}.test.ts",
-  "test/workload/transactions.test.ts",
+  "test/rerun/{keep-walk,planted,rerun-model,reruns}.test.ts",
+  "test/run/{answers,baseline,blocked-keys,busy-machine,changed-nodes,client-exceptions}.test.ts",
+  "test/run/{client-faults,expectations,fail-fast,final-reads,idle-partitions,idle-steps}.test.ts",
+  "test/run/{inconclusive,last-requests,leases,measurements,old-keys,parking}.test.ts",
+  "test/run/{partial-dump,patient-clients,read-back,read-back-services,recovery}.test.ts",
+  "test/run/{recovery-limit,recovery-stages,refused-actions,serving,slow-services,sought}.test.ts",
+  "test/run/{survival,takeovers,trial-evidence,trials,uncompared-rerun}.test.ts",
+  "test/setup/{learn,learn-siblings}.test.ts",
+  "test/stored/stored.test.ts",
+  "test/sweep/{figures,parts,policy,recommendation,sweep-model}.test.ts",
+  "test/workload/{transactions,workload}.test.ts",
 ];
 
 /**
@@ -66,14 +76,25 @@ const WITHOUT_CERTIFICATES = {
   CERTIFICATES_OF_NPM: process.env["NODE_EXTRA_CA_CERTS"] ?? "",
 };
 
+/** Soak runs measure, and so get the programs as users do. */
+const SHORT_RUNS = {
+  NODE_OPTIONS: `${process.env["NODE_OPTIONS"] ?? ""} ${OPTIONS_OF_SHORT_RUNS}`.trim(),
+};
+
 const SHARED_OPTIONS = {
   // Processes, because the command line changes the working directory.
   pool: "forks",
   // Most of the time would be imports. Programs that a test starts are isolated anyway.
   isolate: false,
   // Simulations make many short-lived objects. With more room for them, fewer are ever copied.
-  execArgv: ["--min-semi-space-size=64", "--max-semi-space-size=64"] as string[],
-  setupFiles: "test/support/seed-fast-check.ts",
+  execArgv: [
+    "--min-semi-space-size=64",
+    "--max-semi-space-size=64",
+    ...FLAGS_OF_WORKERS,
+  ] as string[],
+  // Node.js imports the modules itself. Vite would turn each use of an import into a call of a getter.
+  experimental: { viteModuleRunner: false, nodeLoader: false },
+  setupFiles: "test/support/register-typescript.mjs",
   // A forgotten `.only` would silently skip the rest of its file. `-t` chooses tests instead.
   allowOnly: false,
   // These limits only catch a hang.
@@ -82,34 +103,18 @@ const SHARED_OPTIONS = {
   expect: { poll: { timeout: 60_000, interval: 20 } },
 } as const;
 
-/**
- * Node.js 20 optimizes functions so early that this takes much of the processor time of a short run.
- * Later versions do not have this flag.
- */
-const OPTIMIZE_LATER = process.versions.node.startsWith("20.")
-  ? ["--interrupt-budget=1000000"]
-  : [];
-
-/** Code that runs only briefly does not repay the time that the compiler spends on inlining. */
-const NO_INLINING = "--no-turbo-inlining";
-
-const PRELOAD = fileURLToPath(new URL("support/optimize-less.cjs", import.meta.url));
-
 /** The options of `*.test.ts`. These tests spend their time computing, and hardly ever wait. */
 const COMPUTING_OPTIONS = {
   ...SHARED_OPTIONS,
-  // Node.js imports the modules itself. Vite would turn each use of an import into a call of a getter.
-  experimental: { viteModuleRunner: false, nodeLoader: false },
-  setupFiles: "test/support/register-typescript.mjs",
   env: {
-    NODE_OPTIONS: `${process.env["NODE_OPTIONS"] ?? ""} --require ${JSON.stringify(PRELOAD)}`,
-    FLAGS_OF_SHORT_RUNS: [...OPTIMIZE_LATER, NO_INLINING].join(" "),
     // A variable with words of kvtest, for own-words.test.ts. It must be set before modules load.
     JOB_NAME: "2 operations on 1 key",
   },
 };
 
-const TEMPORARY_FOLDER = fileURLToPath(new URL("support/temporary-folder.mjs", import.meta.url));
+const GLOBAL_SETUP = ["temporary-folder", "compile-sources"].map((name) =>
+  fileURLToPath(new URL(`support/${name}.mjs`, import.meta.url)),
+);
 
 /** Prints the failures, the progress and the sum. */
 class ProgressReporter extends DefaultReporter {
@@ -140,7 +145,7 @@ const UNIT: TestUserConfig = {
   maxWorkers: availableParallelism(),
   reporters: [new ProgressReporter()],
   silent: "passed-only",
-  globalSetup: TEMPORARY_FOLDER,
+  globalSetup: GLOBAL_SETUP,
   projects: [
     {
       test: {
@@ -148,7 +153,6 @@ const UNIT: TestUserConfig = {
         name: "unit",
         include: ["test/**/*.test.ts"],
         exclude: [...defaultExclude, ...(hasAllTests ? [] : LONG_FILES)],
-        execArgv: [...SHARED_OPTIONS.execArgv, NO_INLINING],
       },
     },
   ],
@@ -173,17 +177,25 @@ const includeAllTests = (rounds: string) => ({
  */
 const SYSTEM: TestUserConfig = {
   // More than two cores: tests with processes often wait.
-  maxWorkers: 3,
-  globalSetup: TEMPORARY_FOLDER,
+  maxWorkers: 4,
+  globalSetup: GLOBAL_SETUP,
   teardownTimeout: 60_000,
+  // Projects begin in the order of their names. The longest files come first, and the short ones that
+  // never wait come last, so that no core is idle while a file ends.
   projects: [
-    includeAllTests(SYSTEM_ROUNDS),
     {
-      // The commands of the manual are the longest file. Projects begin in the order of their names,
-      // so in this one it does not run alone at the end.
+      // Its clusters mostly wait, so two of them run at a time.
       test: {
         ...SHARED_OPTIONS,
-        name: "documentation",
+        name: "1 broken stores",
+        include: [BROKEN_STORES],
+        maxConcurrency: 2,
+      },
+    },
+    {
+      test: {
+        ...SHARED_OPTIONS,
+        name: "2 documentation",
         include: DOCUMENTATION,
         globalSetup: fileURLToPath(new URL("docs/prepare-package.mjs", import.meta.url)),
       },
@@ -191,23 +203,13 @@ const SYSTEM: TestUserConfig = {
     {
       test: {
         ...SHARED_OPTIONS,
-        name: "system",
+        name: "3 system",
         include: ["test/**/*.system.ts"],
         exclude: [BROKEN_STORES, ...DOCUMENTATION],
         env: { ROUNDS: "1" },
       },
     },
-    {
-      // Several clusters at once, most of which wait. After the other tests, which they would
-      // slow down.
-      test: {
-        ...SHARED_OPTIONS,
-        name: "broken stores",
-        include: [BROKEN_STORES],
-        maxConcurrency: 5,
-        sequence: { groupOrder: 1 },
-      },
-    },
+    includeAllTests(SYSTEM_ROUNDS),
   ],
 };
 
@@ -225,7 +227,7 @@ const CORPUS: TestUserConfig = {
  */
 const SOAK: TestUserConfig = {
   maxWorkers: 1,
-  globalSetup: TEMPORARY_FOLDER,
+  globalSetup: GLOBAL_SETUP,
   reporters: ["verbose"],
   projects: [
     {
@@ -244,6 +246,9 @@ const SOAK: TestUserConfig = {
 const SUITES: Record<string, TestUserConfig> = { system: SYSTEM, corpus: CORPUS, soak: SOAK };
 
 export default defineConfig(({ mode }) => ({
-  // Vitest would pass the mode on to every program that a test starts, as the variable MODE.
-  test: { ...(SUITES[mode] ?? UNIT), env: { MODE: "test", ...WITHOUT_CERTIFICATES } },
+  test: {
+    ...(SUITES[mode] ?? UNIT),
+    // Vitest would pass the mode on to every program that a test starts, as the variable MODE.
+    env: { MODE: "test", ...WITHOUT_CERTIFICATES, ...(mode !== "soak" && SHORT_RUNS) },
+  },
 }));

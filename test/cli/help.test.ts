@@ -3,6 +3,7 @@ import { execa } from "execa";
 import { split } from "shlex";
 import { expect, test } from "vitest";
 import { COMMAND_GROUPS, COMMANDS } from "../../src/cli/commands.js";
+import { longTest } from "../support/long-tests.js";
 import { kvtestHere, program } from "./kvtest.js";
 
 const COLUMNS_MAX = 80;
@@ -89,7 +90,7 @@ test("an unknown command or option exits with 254 and suggests the right one", a
   ]);
 });
 
-test("--version and --help load no command and no checker", async () => {
+longTest("--version and --help load no command and no checker", async () => {
   const hook = `import { writeSync } from "node:fs";
     export function load(url, context, next) { writeSync(2, url + "\\n"); return next(url, context); }`;
   const register = `import { register } from "node:module"; register(${JSON.stringify(dataUrl(hook))});`;

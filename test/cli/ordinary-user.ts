@@ -60,6 +60,7 @@ function runAsUser(
     dir,
     `HOME=${dir}`,
     `PATH=${dirname(process.execPath)}:/usr/bin:/bin`,
+    `NODE_OPTIONS=${process.env["NODE_OPTIONS"] ?? ""}`,
     ...variables,
   ];
   const [command, ...words] = [...asUser, ...env, ...line];

@@ -5,8 +5,9 @@
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { expect, test } from "vitest";
+import { expect } from "vitest";
 import { freshDir, kvtest, repoRoot } from "../cli/kvtest.js";
+import { oneIn } from "../support/long-tests.js";
 
 const STORE = `
   const values = new Map();
@@ -22,7 +23,7 @@ const DEFINITION = {
   http: { read: { path: "/{key}" }, write: { path: "/{key}" } },
 };
 
-test.each([
+oneIn(3).each([
   ["the reference store", "--nodes 3 --set quorum-timeout=5m"],
   ["an HTTP store", "--db notes.yaml --nodes 1"],
   [

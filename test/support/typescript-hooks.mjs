@@ -1,14 +1,19 @@
-// Module hooks with which Node.js imports the TypeScript files of this repository.
+// Module hooks with which Node.js imports the TypeScript files of this repository, once
+// compile-sources.mjs has compiled them.
 import { existsSync, readFileSync } from "node:fs";
+import { join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
-import { transform } from "esbuild";
 
-const FOLDERS = ["checker", "nemesis", "src", "test"].map(
-  (name) => new URL(`../../${name}/`, import.meta.url).href,
-);
+const ROOT = new URL("../../", import.meta.url).href;
+
+export const SOURCE_FOLDERS = ["checker", "nemesis", "src", "test"];
+
+/** Where the compiled file is kept that has this path in the repository. */
+export const locateCompiled = (path) => join(process.env.FOLDER_OF_TESTS, "compiled", path);
 
 const isSource = (url) =>
-  FOLDERS.some((folder) => url.startsWith(folder)) && new URL(url).pathname.endsWith(".ts");
+  SOURCE_FOLDERS.some((folder) => url.startsWith(`${ROOT}${folder}/`)) &&
+  new URL(url).pathname.endsWith(".ts");
 
 /** An import names the file `x.ts` as `x.js`. */
 export function resolve(specifier, context, nextResolve) {
@@ -19,17 +24,10 @@ export function resolve(specifier, context, nextResolve) {
   return nextResolve(specifier, context);
 }
 
-export async function load(url, context, nextLoad) {
+export function load(url, context, nextLoad) {
   if (!isSource(url)) return nextLoad(url, context);
 
-  const file = fileURLToPath(url);
-  const { code } = await transform(readFileSync(file, "utf8"), {
-    loader: "ts",
-    target: "node20",
-    sourcefile: file,
-    sourcemap: "inline",
-    sourcesContent: false,
-    tsconfigRaw: { compilerOptions: { verbatimModuleSyntax: true } },
-  });
-  return { format: "module", source: code, shortCircuit: true };
+  const path = relative(fileURLToPath(ROOT), fileURLToPath(url));
+  const compiled = locateCompiled(path.replace(/ts$/, "js"));
+  return { format: "module", source: readFileSync(compiled, "utf8"), shortCircuit: true };
 }
