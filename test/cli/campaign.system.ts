@@ -13,7 +13,10 @@ test("a killed part continues from its file, and the merged campaign contains ev
   const dir = freshDir();
   const out = join(dir, "results");
   const runPart = (k: number) =>
-    kvtest(["campaign", "--shard", `${k}/2`, "--out", "results", "--runs", "24", ...WEAK], dir);
+    kvtest(
+      ["campaign", "--shard", `${k}/2`, "--out", "results", "--runs", "24", "--jobs", "1", ...WEAK],
+      dir,
+    );
   const merge = (...args: readonly string[]) =>
     kvtestHere(["campaign", "--merge", "results", "--json", ...args], dir);
 

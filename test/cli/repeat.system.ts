@@ -20,9 +20,10 @@ function writeSuite(dir: string, run: object, fields: object = {}): void {
     start: { command: "node", args: [STORE, "{name}", "{port}", "{data}", "{peers}"] },
     http: { read: { path: "/kv/{key}" }, write: { path: "/kv/{key}", body: "{value}" } },
     promises: { registers: "linearizable" },
+    edgeCases: [],
     ...fields,
   };
-  const suite = { database, run: { rate: 200, timeout: "1s", ...run } };
+  const suite = { database, run: { rate: 100, timeout: "1s", ...run } };
   writeFileSync(join(dir, "kvtest.config.yaml"), JSON.stringify(suite));
 }
 
@@ -75,7 +76,7 @@ test.concurrent("a fix is confirmed although it makes the followers refuse reads
 test("a gate lists all defects with their baselines, and each line confirms the fix of its own", async () => {
   const dir = freshDir();
   const start = { command: "node", args: [TWO_DEFECTS, "{host}", "{port}", "{data}"] };
-  const fields = { start, failover: "never", edgeCases: [] };
+  const fields = { start, failover: "never" };
   writeSuite(dir, { nodes: 1, trials: "usual", nemesis: "kill" }, fields);
 
   // The gate is stopped as soon as it has measured both.

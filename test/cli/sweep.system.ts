@@ -22,7 +22,9 @@ const listClusters = (out: string): readonly string[] =>
 test("Ctrl-C prints the table and leaves no process, and the same command continues the sweep", async () => {
   const dir = freshDir();
   const words =
-    "sweep --write-quorum 0..1 --nodes 3 --time-limit 4 --nemesis none --for 0 --runs 1".split(" ");
+    "sweep --write-quorum 0..1 --nodes 3 --rate 100 --time-limit 4 --nemesis none --for 0 --runs 1".split(
+      " ",
+    );
   const running = kvtest(words, dir);
   const [measured] = await until(
     "the second setting has begun",
@@ -46,7 +48,7 @@ test("Ctrl-C prints the table and leaves no process, and the same command contin
 test("a sweep keeps the walks that had ended before SIGKILL", async () => {
   const dir = freshDir();
   const store = "--mode quorum --nodes 3 --read-quorum 2 --write-quorum 2 --nemesis kill";
-  const words = `sweep ${store} --expect fresh --time-limit 1 --for 0 --runs 1 --jobs 1 --seed 1`;
+  const words = `sweep ${store} --expect fresh --rate 100 --time-limit 1 --for 0 --runs 1 --jobs 1 --seed 1`;
   const readRecords = (): readonly SearchRecord[] =>
     listFolders(join(dir, "runs")).flatMap((sweep) => {
       // The folder is made a moment before its file.
@@ -76,7 +78,7 @@ test("a sweep keeps the walks that had ended before SIGKILL", async () => {
 test("real settings are measured one at a time, and then share one search", async () => {
   const dir = freshDir();
   const store = "--mode quorum --nodes 3 --read-quorum 2 --write-quorum 2,3 --nemesis kill";
-  const words = `sweep ${store} --expect fresh --for 0 --runs 1 --seed 1 --json`;
+  const words = `sweep ${store} --expect fresh --rate 100 --time-limit 2 --for 0 --runs 1 --seed 1 --json`;
   const { stdout, exitCode } = await kvtest(words.split(" "), dir);
   const report = JSON.parse(stdout) as SweepOutput;
   expect([exitCode, report.settings.map(({ survives }) => survives?.count)]).toEqual([0, [1, 0]]);

@@ -15,7 +15,7 @@ async function runStore(more: object) {
   const http = { read: { path: "/kv/{key}" }, write: { path: "/kv/{key}" } };
   writeFileSync(
     join(dir, "db.yaml"),
-    stringify({ name: "view", start, nodes: { a: {}, b: {} }, http, ...more }),
+    stringify({ name: "view", start, nodes: { a: {}, b: {} }, http, edgeCases: [], ...more }),
   );
   const args = [
     "run",

@@ -55,7 +55,7 @@ test("clients and peers connect directly, and no network faults are supported", 
 test("a run with kills is valid, and a partition is rejected before the start", async () => {
   const out = freshDir();
   const flags = ["run", "--network", "direct", "--nodes", "3", "--time-limit", "3", "--out", out];
-  const run = [...flags, "--nemesis", "kill,pause", "--json"];
+  const run = [...flags, "--rate", "100", "--nemesis", "kill,pause", "--json"];
   const { exitCode, stdout } = await repeatUntil(
     isDecided,
     async (seed) => kvtest([...run, "--seed", String(seed)]),

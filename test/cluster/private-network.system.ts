@@ -24,7 +24,10 @@ function defineStore(host: string, more: object = {}): string {
   ];
   const http = { read: { path: "/{key}" }, write: { path: "/{key}" } };
   const start = { command: "node", args, peer: "{port}" };
-  writeFileSync(join(dir, "db.yaml"), JSON.stringify({ name: "loopback", start, http, ...more }));
+  writeFileSync(
+    join(dir, "db.yaml"),
+    JSON.stringify({ name: "loopback", start, http, edgeCases: [], ...more }),
+  );
   return dir;
 }
 

@@ -24,7 +24,7 @@ async function isolateLeader(way: string, ...flags: readonly string[]) {
   ];
   const start = { command: process.execPath, args, peer: "http://{host}:{port}" };
   const http = { read: { path: "/{key}" }, write: { path: "/{key}" } };
-  writeFileSync(file, JSON.stringify({ name: "heartbeat", start, http }));
+  writeFileSync(file, JSON.stringify({ name: "heartbeat", start, http, edgeCases: [] }));
   const run = [
     "--db",
     file,

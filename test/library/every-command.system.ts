@@ -46,6 +46,7 @@ const TESTS: { readonly [name: string]: Test } = {
       name: "forgetful",
       start: { command: "node", args: [join(program, "store.cjs"), "{host}", "{port}"] },
       http: { read: { path: "/{key}" }, write: { path: "/{key}" } },
+      edgeCases: [],
     },
   },
   "Maelstrom nodes": { ...SHORT, database: `maelstrom:${join(program, "node")}`, workload: "echo" },

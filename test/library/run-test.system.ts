@@ -19,6 +19,7 @@ const DEFINITION = {
     peer: "{port}",
   },
   http: { read: { path: "/{key}" }, write: { path: "/{key}" } },
+  edgeCases: [],
 };
 
 /** `fields`: of the test, as code. */

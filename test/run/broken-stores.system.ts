@@ -51,7 +51,10 @@ async function runTest(
   const file = join(dir, "kvtest.config.yaml");
   writeFileSync(
     file,
-    readFileSync(file, "utf8").replace("\ndatabase:\n", `\ndatabase:\n  ${definition}\n`),
+    readFileSync(file, "utf8").replace(
+      "\ndatabase:\n",
+      `\ndatabase:\n  edgeCases: []\n  ${definition}\n`,
+    ),
   );
   appendFileSync(file, `tests: [{ name: this one, retries: 0, ${test} }]\n`);
   const args = ["ci", "--quiet", "--verbose", "--jobs", "1", "--seed", seed, "--only", "this one"];
@@ -202,6 +205,7 @@ async function runSuite(
     start: { command: "node", args },
     http,
     promises: { registers },
+    edgeCases: [],
     run: { timeout: "2s" },
   };
   writeFileSync(

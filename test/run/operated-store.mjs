@@ -2,8 +2,9 @@
 // n1 keeps a log, and the other nodes pass all requests on to it. POST /compact rewrites the log.
 // VERSION=1 calls the field of a value "v". BUG switches a defect on.
 
+import { once } from "node:events";
 import * as fs from "node:fs";
-import { createServer } from "node:http";
+import { createServer, request } from "node:http";
 import { text } from "node:stream/consumers";
 
 const [host, port, directory, name, primary] = process.argv.slice(2);
@@ -38,9 +39,9 @@ if (timerMs !== undefined) {
 
 async function handle(method, path, body) {
   if (name !== "n1") {
-    const request = { method, body: body || undefined, signal: AbortSignal.timeout(1000) };
-    const response = await fetch(`http://${primary}${path}`, request);
-    return [response.status, await response.text()];
+    const sent = request(`http://${primary}${path}`, { method, signal: AbortSignal.timeout(1000) });
+    const [response] = await once(sent.on("error", () => {}).end(body), "response");
+    return [response.statusCode, await text(response)];
   }
   if (method === "GET") return values.has(path) ? [200, values.get(path)] : [404, "no such key"];
 
@@ -58,9 +59,9 @@ async function handle(method, path, body) {
   return [200, "ok"];
 }
 
-createServer((request, response) => {
-  void text(request)
-    .then((body) => handle(request.method, request.url, body))
+createServer((incoming, response) => {
+  void text(incoming)
+    .then((body) => handle(incoming.method, incoming.url, body))
     .catch(() => [503, "no answer from n1"])
     .then(([status, body]) => response.writeHead(status).end(body));
 }).listen(Number(port), host);

@@ -116,7 +116,7 @@ test("a pass shows the last reply of an action", async () => {
 
 test("a promise that was not tested is no pass", async () => {
   const fields = { survives: ["clock"], withoutFaults: ["partition", "kill", "pause", "delay"] };
-  const { exitCode, stdout } = await runGate(fields, {});
+  const { exitCode, stdout } = await runGate(fields, {}, "", [...GATE, "--for", "0"]);
   expect([exitCode, stdout]).toEqual([2, expect.stringContaining("hardware.clock")]);
 });
 

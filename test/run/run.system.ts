@@ -52,7 +52,8 @@ test("with quorums of one among five replicas, a violation is found", async () =
     "--workload",
     "unique-register",
   ];
-  const faults = ["--nemesis", "partition"];
+  // These replicas never agree, and the run would wait a minute for that.
+  const faults = ["--nemesis", "partition", "--fail-fast"];
   const flags = ["run", ...weak, ...faults, "--time-limit", "2", "--out", out, "--json"];
   const run = await repeatUntil(
     isInvalid,
@@ -73,6 +74,8 @@ test("after Ctrl-C the run reverts its faults, stops, and checks the recorded hi
     "3",
     "--time-limit",
     "60",
+    "--rate",
+    "100",
     "--out",
     out,
   ]);
@@ -91,7 +94,7 @@ test("after Ctrl-C the run reverts its faults, stops, and checks the recorded hi
 
 test("a killed kvtest leaves no node, not even a stopped one, and a valid history file", async () => {
   const out = freshDir();
-  const flags = ["--nodes", "3", "--nemesis", "pause", "--time-limit", "60"];
+  const flags = ["--nodes", "3", "--nemesis", "pause", "--time-limit", "60", "--rate", "100"];
   const child = kvtest(["run", ...flags, "--seed", "9", "--out", out]);
   await until(
     "a paused node",

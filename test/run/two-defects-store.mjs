@@ -1,7 +1,7 @@
 // node two-defects-store.mjs HOST PORT DIRECTORY: one node with PUT and GET /kv/KEY, and a log.
-// BUGS switches on defects, each of which shows in half of the restarts:
-// "forgets" ignores the log, and "crashes" exits at the first request.
-import { appendFileSync, existsSync, readFileSync } from "node:fs";
+// BUGS switches on defects: "forgets" ignores the log after a kill, and "crashes" exits at the first
+// request after a graceful restart.
+import { appendFileSync, existsSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:http";
 import { text } from "node:stream/consumers";
 
@@ -10,8 +10,14 @@ const bugs = (process.env.BUGS ?? "").split(",");
 const file = `${directory}/log`;
 const lines = existsSync(file) ? readFileSync(file, "utf8").split("\n").slice(0, -1) : [];
 
-const chosen = Math.random() < 0.5 ? "forgets" : "crashes";
-const bug = lines.length === 0 ? undefined : chosen;
+const closed = `${directory}/closed`;
+const bug = existsSync(closed) ? "crashes" : "forgets";
+rmSync(closed, { force: true });
+process.on("SIGTERM", () => {
+  writeFileSync(closed, "");
+  process.exit();
+});
+
 const has = (name) => bug === name && bugs.includes(name);
 const data = new Map(has("forgets") ? [] : lines.map((line) => JSON.parse(line)));
 

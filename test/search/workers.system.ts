@@ -63,7 +63,7 @@ test("if a worker dies, its run fails, and another worker continues with the nex
 });
 
 test("the runs of a search share a worker", async () => {
-  const resolved = planReference({ timeLimit: "4", rate: "20" });
+  const resolved = planReference({ nodes: "3", timeLimit: "4", rate: "20" });
   const workersMax = Math.ceil(availableParallelism() / 3);
   await withRunner({ label, signal: new AbortController().signal }, async (runner) => {
     const seen = new Set<number>();
@@ -83,7 +83,7 @@ const awaitHistory = () =>
   until(
     "the history is long",
     () => readdirSync(label).map((name) => join(label, name, "history.jsonl")),
-    (files) => files.some((file) => existsSync(file) && statSync(file).size > 300_000),
+    (files) => files.some((file) => existsSync(file) && statSync(file).size > 100_000),
   );
 
 const STALE = { readFrom: "any", writeQuorum: "0", replicationDelay: "200..300" };
@@ -97,7 +97,7 @@ test.each([
   const endless = planReference({
     ...store,
     expect: ["linearizable"],
-    rate: "1000",
+    nodes: "3",
     timeLimit: "600",
   });
   const stop = new AbortController();
