@@ -135,7 +135,6 @@ tests:
 });
 
 test("a sweep compares the settings of a database with its own client and workload", async () => {
-  const dir = createProject();
   const flags = [
     "--db",
     "ledger.ts",
@@ -146,12 +145,13 @@ test("a sweep compares the settings of a database with its own client and worklo
     "--nemesis",
     "none",
   ];
-  const listed = await kvtestHere(["sweep", ...flags, "--list"], dir);
+  const listed = await kvtestHere(["sweep", ...flags, "--list"], createProject());
   expect(listed.stdout).toBe("checks=on\nchecks=off");
-  const { stdout } = await kvtest(
-    ["sweep", ...flags, "--time-limit", "1", "--for", "0", "--runs", "1", "--json"],
-    dir,
-  );
+  // Only one account has money at first, so a few transfers might all be refused.
+  const sweep = ["sweep", ...flags, ...SHORT, "--for", "0", "--runs", "1", "--json"];
+  const attempt = async (seed: number) =>
+    kvtest([...sweep, "--seed", String(seed)], createProject());
+  const { stdout } = await repeatUntil(isDecided, attempt, 1);
   // With --for 0, only the best setting is tested to the end. That may be either.
   expect(JSON.parse(stdout), stdout).toMatchObject({
     settings: [{ name: "checks=on", flaws: [] }, { name: "checks=off" }],

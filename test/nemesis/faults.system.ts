@@ -152,19 +152,20 @@ test("the median delay of every distribution is within 20 % of the expected one"
   ) as [Socket[], Socket[]];
   open.push({ close: async () => [...slow, ...plain].forEach((socket) => socket.destroy()) });
   await Promise.all([p50Of(slow), p50Of(plain)]);
+  // A busy machine adds tens of milliseconds, which must be far less than a fifth of these.
   const medians = {
-    constant: 150,
-    uniform: 150,
-    normal: 150,
-    exponential: 100 + 70 * Math.log(2),
-    pareto: 100 + 70 * 2 * (2 ** (1 / 3) - 1),
+    constant: 750,
+    uniform: 750,
+    normal: 750,
+    exponential: 500 + 350 * Math.log(2),
+    pareto: 500 + 350 * 2 * (2 ** (1 / 3) - 1),
   };
   for (const [distribution, median] of Object.entries(medians) as [
     keyof typeof medians,
     number,
   ][]) {
-    const latencyMs = distribution === "exponential" || distribution === "pareto" ? 100 : 150;
-    const jitterMs = latencyMs === 100 ? 70 : 30;
+    const latencyMs = distribution === "exponential" || distribution === "pareto" ? 500 : 750;
+    const jitterMs = latencyMs === 500 ? 350 : 150;
     const links = [{ from: CLIENTS, to: "n1" }];
     const injected = await inject(injector, {
       f: "delay",
