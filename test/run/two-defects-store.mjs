@@ -10,13 +10,13 @@ const bugs = (process.env.BUGS ?? "").split(",");
 const file = `${directory}/log`;
 const lines = existsSync(file) ? readFileSync(file, "utf8").split("\n").slice(0, -1) : [];
 
-const closed = `${directory}/closed`;
-const bug = existsSync(closed) ? "crashes" : "forgets";
-rmSync(closed, { force: true });
-process.on("SIGTERM", () => {
-  writeFileSync(closed, "");
-  process.exit();
-});
+// The last end chooses the defect. None follows a crash, or one walk would show both.
+const exitFile = `${directory}/exit-code`;
+const lastExit = existsSync(exitFile) ? readFileSync(exitFile, "utf8") : "killed";
+const bug = { killed: "forgets", 0: "crashes" }[lastExit];
+process.on("SIGTERM", () => process.exit(0));
+process.on("exit", (code) => writeFileSync(exitFile, String(code)));
+rmSync(exitFile, { force: true });
 
 const has = (name) => bug === name && bugs.includes(name);
 const data = new Map(has("forgets") ? [] : lines.map((line) => JSON.parse(line)));
