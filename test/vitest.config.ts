@@ -177,7 +177,7 @@ const includeAllTests = (rounds: string) => ({
  */
 const SYSTEM: TestUserConfig = {
   // More than two cores: tests with processes often wait.
-  maxWorkers: 4,
+  maxWorkers: 3,
   globalSetup: GLOBAL_SETUP,
   teardownTimeout: 60_000,
   // Projects begin in the order of their names. The longest files come first, and the short ones that
