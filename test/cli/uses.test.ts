@@ -1,6 +1,6 @@
 /**
  * Takes each of the README's four uses from the built command line to its page. Their wording is
- * pinned here, and `npm test -- uses -u` follows a change of it.
+ * pinned here, and `ROUNDS=1 npm test -- uses -u` follows a change of it.
  */
 
 import { readFileSync, writeFileSync } from "node:fs";
