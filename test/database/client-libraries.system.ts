@@ -65,7 +65,8 @@ describe.each([
     ["amqplib", "rabbitmq"],
     ["@grpc/grpc-js and protobufjs", "grpc.yaml"],
   ])("of %s logs in, writes and reads", async (_, db) => {
-    const flags = `--db ${db} --nodes 1 --nemesis none --operations 30`;
+    // The oldest pg takes long to log in, and a client logs in again after each timeout.
+    const flags = `--db ${db} --nodes 1 --nemesis none --operations 30 --timeout 10s`;
     // SSH passes on the locale of another machine, with which initdb would not start.
     vi.stubEnv("LANG", "xx_XX.UTF-8");
     onTestFinished(() => void vi.unstubAllEnvs());
