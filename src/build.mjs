@@ -170,7 +170,10 @@ async function writeSchemas() {
   }
 }
 
-/** Each is one file, so that it can be copied to a host without its packages. Some of those are CommonJS. */
+/**
+ * Each program is one file, so that it can be copied to a host without its packages. Some of those
+ * packages are CommonJS.
+ */
 async function buildHostPrograms() {
   const hostPrograms = await build({
     entryPoints: ["cluster/host-agent", "cluster/guardian-process", "reference/server/main"].map(

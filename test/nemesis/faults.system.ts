@@ -152,6 +152,7 @@ test("the median delay of every distribution is within 20 % of the expected one"
   ) as [Socket[], Socket[]];
   open.push({ close: async () => [...slow, ...plain].forEach((socket) => socket.destroy()) });
   await Promise.all([p50Of(slow), p50Of(plain)]);
+
   // A busy machine adds tens of milliseconds, which must be far less than a fifth of these.
   const medians = {
     constant: 750,
@@ -174,6 +175,7 @@ test("the median delay of every distribution is within 20 % of the expected one"
       jitterMs,
       distribution,
     });
+
     let added = Number.POSITIVE_INFINITY;
     for (let tries = 0; tries < 4 && added >= 1.2 * median; tries++) {
       if (tries > 0) reportRepetition(`the ${distribution} delay added ${added} ms`);

@@ -40,7 +40,9 @@ if (timerMs !== undefined) {
 async function handle(method, path, body) {
   if (name !== "n1") {
     const sent = request(`http://${primary}${path}`, { method, signal: AbortSignal.timeout(1000) });
-    const [response] = await once(sent.on("error", () => {}).end(body), "response");
+    // An error after the headers also fails the reading of the body.
+    sent.on("error", () => {});
+    const [response] = await once(sent.end(body), "response");
     return [response.statusCode, await text(response)];
   }
   if (method === "GET") return values.has(path) ? [200, values.get(path)] : [404, "no such key"];

@@ -16,7 +16,7 @@ const listFlags = (budget: number): readonly string[] => [
 export const FLAGS_OF_WORKERS = listFlags(300_000);
 const FLAGS_OF_PROGRAMS = listFlags(2_000_000);
 
-/** Other flags make Node.js compile its own modules anew, so a program loads those first. */
+/** Once a flag has changed, Node.js compiles its own modules anew, so a program loads those first. */
 const AFTER_START_MS = 300;
 
 const SET_FLAGS = `setTimeout(() => {
