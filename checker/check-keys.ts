@@ -7,7 +7,7 @@ import { columnsFrom, columnsOf } from "./history/operation-columns.js";
 import type { KeyCheck } from "./linearizability/key-check.js";
 import { ObjectKey } from "./linearizability/object-key.js";
 import { findRefusals, RefusingKey } from "./linearizability/refusals.js";
-import { registersIn } from "./linearizability/register-history.js";
+import { listRegisterLoaders } from "./linearizability/register-history.js";
 import { RegisterKey } from "./linearizability/register-key.js";
 import { ScannedKeys } from "./linearizability/scanned-keys.js";
 import { effective, isRegisterModel, type Part, splitIntoParts } from "./linearizability/split.js";
@@ -70,11 +70,11 @@ export function createKeyChecks(
   }
 
   const refusals = findRefusals(history);
-  return registersIn(columnsOf(history), commonInitial).map((register) => {
-    const check = new RegisterKey(register);
-    const refused = refusals.get(register.key);
+  return listRegisterLoaders(columnsOf(history), commonInitial).map((load) => {
+    const check = new RegisterKey(load);
+    const refused = refusals.get(check.key);
     if (refused === undefined) return check;
-    return new RefusingKey(modelOf(register.key), { register, check }, refused);
+    return new RefusingKey(modelOf(check.key), { register: load(), check }, refused);
   });
 }
 
@@ -101,8 +101,9 @@ function checkAsRegisters(
   }
 
   // All keys share one set of columns, because setting those up takes longer than checking a short key.
-  const registers = registersIn({ ...columnsFrom(accesses), initial });
-  return new Map(registers.map((register) => [register.key, new RegisterKey(register)]));
+  const loaders = listRegisterLoaders({ ...columnsFrom(accesses), initial });
+  const checks = loaders.map((load) => new RegisterKey(load));
+  return new Map(checks.map((check) => [check.key, check]));
 }
 
 /** The empty string stands for a missing key, so a key that is given that value is no register. */

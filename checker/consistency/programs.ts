@@ -78,11 +78,10 @@ export interface RegisterPrograms {
 export const programsOf = memoize((history: History): RegisterPrograms => {
   const columns = columnsOf(history);
   const accesses = accessesByKey(columns);
-  const changedKeys = accesses.filter((ofKey) => ofKey.foreign.length > 0).map(({ key }) => key);
-  // An operation without a key may have written any key.
-  const foreign = new Set(
-    changedKeys.includes(null) ? accesses.map(({ key }) => key) : changedKeys,
-  );
+  const foreign = new Set<string | null>();
+  for (const ofKey of accesses) {
+    if (accesses.hasKeylessUpdate || ofKey.foreign.length > 0) foreign.add(ofKey.key);
+  }
   if (foreign.size === 0 && columns.siblings.size === 0) {
     return { programs: programsIn(columns), leftOut: 0 };
   }

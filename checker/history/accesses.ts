@@ -13,6 +13,7 @@ import { addTo } from "../base/lists.js";
 import { memoize } from "../base/memoize.js";
 import { ValueIds } from "./elements.js";
 import type { Json } from "./event.js";
+import { Ints } from "./growable.js";
 import { accumulate } from "./int-columns.js";
 import { FAIL, INFO, NEVER, NO_KEY, OK, type OperationColumns } from "./operation-columns.js";
 import { FALSE } from "./values.js";
@@ -42,10 +43,20 @@ export interface KeyAccesses {
   readonly foreign: readonly number[];
 }
 
+/**
+ * The accesses of all keys, in the order of their first operations. Those of one key are put together
+ * on demand, because to keep them for many short keys costs more than to check them.
+ */
+export interface AccessesByKey extends Iterable<KeyAccesses> {
+  readonly count: number;
+  /** Whether an operation without a key is among the foreign ones. It may have written any key. */
+  readonly hasKeylessUpdate: boolean;
+  at(index: number): KeyAccesses;
+}
+
 const rememberAccesses = memoize((columns: OperationColumns) => accessesIn(columns));
 
-/** Groups the accesses by key. The keys are in the order of their first operations. */
-export function accessesByKey(columns: OperationColumns, initial?: Json): readonly KeyAccesses[] {
+export function accessesByKey(columns: OperationColumns, initial?: Json): AccessesByKey {
   return initial === undefined ? rememberAccesses(columns) : accessesIn(columns, initial);
 }
 
@@ -68,7 +79,7 @@ const INVOKED = 3;
 const COMPLETED = 4;
 const WIDTH = 5;
 
-function accessesIn(columns: OperationColumns, initial?: Json): readonly KeyAccesses[] {
+function accessesIn(columns: OperationColumns, initial?: Json): AccessesByKey {
   const { names, keys, values } = columns;
   const kinds = Uint8Array.from(names, (name) =>
     Object.hasOwn(KINDS, name) ? KINDS[name]! : FOREIGN,
@@ -101,24 +112,68 @@ function accessesIn(columns: OperationColumns, initial?: Json): readonly KeyAcce
     }
   };
 
-  return order.map((place) => {
-    const name = keys[place + NO_KEY] ?? null;
-    const first = starts[place]!;
-    const last = starts[place + 1]!;
-    ids.restart(values.code(initial ?? columns.initial.get(name) ?? null));
-    unpack(first, last);
-    return {
-      key: name,
-      rows: all.rows.subarray(first, last),
-      from: all.from.subarray(first, last),
-      to: all.to.subarray(first, last),
-      start: all.start.subarray(first, last),
-      end: all.end.subarray(first, last),
-      codes: ids.codes(),
-      failed: failed.get(place) ?? NO_ROWS,
-      foreign: foreign.get(place) ?? NO_ROWS,
-    };
-  });
+  const nameOf = (place: number): string | null => keys[place + NO_KEY] ?? null;
+  const codes = new Ints();
+  const codeStarts = new Int32Array(order.length + 1);
+  for (let index = 0; index < order.length; index++) {
+    const place = order[index]!;
+    ids.restart(values.code(initial ?? columns.initial.get(nameOf(place)) ?? null));
+    unpack(starts[place]!, starts[place + 1]!);
+    ids.appendCodes(codes);
+    codeStarts[index + 1] = codes.length;
+  }
+
+  const table = { ...all, starts, codes: codes.buffer, codeStarts, order, failed, foreign, nameOf };
+  const at = (index: number): KeyAccesses => new ViewOfKey(table, index);
+
+  return {
+    count: order.length,
+    hasKeylessUpdate: foreign.has(0),
+    at,
+    *[Symbol.iterator]() {
+      for (let index = 0; index < order.length; index++) yield at(index);
+    },
+  };
+}
+
+/** The accesses of all keys, one key after another. `classifyRows` explains the places and the order. */
+interface AccessTable
+  extends Pick<KeyAccesses, "rows" | "from" | "to" | "start" | "end" | "codes"> {
+  readonly order: readonly number[];
+  readonly starts: Int32Array;
+  /** Where the codes of each key begin, by its index in `order`. */
+  readonly codeStarts: Int32Array;
+  readonly failed: ReadonlyMap<number, readonly number[]>;
+  readonly foreign: ReadonlyMap<number, readonly number[]>;
+  readonly nameOf: (place: number) => string | null;
+}
+
+/** A class, because V8 may take the objects of a literal for long-lived, and then frees them late. */
+class ViewOfKey implements KeyAccesses {
+  readonly key: string | null;
+  readonly rows: Int32Array;
+  readonly from: Int32Array;
+  readonly to: Int32Array;
+  readonly start: Float64Array;
+  readonly end: Float64Array;
+  readonly codes: Int32Array;
+  readonly failed: readonly number[];
+  readonly foreign: readonly number[];
+
+  constructor(table: AccessTable, index: number) {
+    const place = table.order[index]!;
+    const first = table.starts[place]!;
+    const last = table.starts[place + 1]!;
+    this.key = table.nameOf(place);
+    this.rows = table.rows.subarray(first, last);
+    this.from = table.from.subarray(first, last);
+    this.to = table.to.subarray(first, last);
+    this.start = table.start.subarray(first, last);
+    this.end = table.end.subarray(first, last);
+    this.codes = table.codes.subarray(table.codeStarts[index], table.codeStarts[index + 1]);
+    this.failed = table.failed.get(place) ?? NO_ROWS;
+    this.foreign = table.foreign.get(place) ?? NO_ROWS;
+  }
 }
 
 /**

@@ -182,8 +182,9 @@ export class ValueIds {
     this.number(initial);
   }
 
-  codes(): Int32Array {
-    return this.#codes.slice(0, this.#count);
+  /** Appends the code of each value, in the order of their numbers. */
+  appendCodes(codes: Ints): void {
+    for (let id = 0; id < this.#count; id++) codes.push(this.#codes[id]!);
   }
 
   /** Returns the number of the value with this code. A new value gets the next number. */

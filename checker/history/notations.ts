@@ -95,23 +95,20 @@ export class KeyNames {
   /** Describes the first two keys with the same name; null if there are none. */
   problem: string | null = null;
   readonly #values: Values;
-  readonly #codes = new Map<string, number>();
+  /** The code of the first key with each name, by the number of that name. */
+  readonly #codes: (number | undefined)[] = [];
 
   constructor(values: Values) {
     this.#values = values;
   }
 
-  /** Returns the name of the key with this code. */
-  add(code: number): string {
-    const name = this.#values.text(code);
-    const first = this.#codes.get(name);
-    if (first === undefined) {
-      this.#codes.set(name, code);
-    } else if (first !== code) {
-      const both = [first, code].map((key) => canonical(this.#values.value(key))).join(" and ");
-      this.problem ??= describeConfusion(`the keys ${both}`);
-    }
-    return name;
+  /** Notes that the name of the key with this code has this number. */
+  add(code: number, number: number): void {
+    const first = (this.#codes[number] ??= code);
+    if (first === code) return;
+
+    const both = [first, code].map((key) => canonical(this.#values.value(key))).join(" and ");
+    this.problem ??= describeConfusion(`the keys ${both}`);
   }
 }
 

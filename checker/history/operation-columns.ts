@@ -335,7 +335,9 @@ export class OperationTable {
 
   /** The number of the key with this code. */
   numberKey(code: number): number {
-    return this.keys.number(this.keyNames.add(code));
+    const number = this.keys.number(this.values.text(code));
+    this.keyNames.add(code, number);
+    return number;
   }
 
   /** Adds a row for an open operation. */

@@ -68,11 +68,9 @@ function* createRegisters(
 ): Generator<Register> {
   const columns = columnsOf(history);
   const keys = accessesByKey(columns);
-  // An operation without a key may have written any key.
-  const hasKeylessUpdate = keys.some(({ key, foreign }) => key === null && foreign.length > 0);
   for (const accesses of keys) {
     if (!isWanted(accesses)) continue;
-    const isForeign = hasKeylessUpdate || accesses.foreign.length > 0;
+    const isForeign = keys.hasKeylessUpdate || accesses.foreign.length > 0;
     yield new ColumnRegister(history, columns, accesses, isForeign);
   }
 }

@@ -104,7 +104,8 @@ export class TransactionBuilder {
   }
 
   #addKey(code: number): number {
-    const key = this.#numberKey(this.keyNames.add(code), code);
+    const key = this.#numberKey(this.values.text(code), code);
+    this.keyNames.add(code, key);
     this.#keys.set(code, key);
     return key;
   }

@@ -34,9 +34,19 @@ export interface RegisterHistory extends Omit<KeyAccesses, "codes" | "failed" | 
  * write and cas.
  */
 export const registersIn = (columns: OperationColumns, initial?: Json): RegisterHistory[] =>
-  accessesByKey(columns, initial).map(
-    (accesses) => new ColumnRegister(columns, removeEmptyChanges(accesses)),
+  listRegisterLoaders(columns, initial).map((load) => load());
+
+/** Like `registersIn`, for a caller that need not keep all registers. Each call creates one anew. */
+export function listRegisterLoaders(
+  columns: OperationColumns,
+  initial?: Json,
+): (() => RegisterHistory)[] {
+  const keys = accessesByKey(columns, initial);
+  return Array.from(
+    { length: keys.count },
+    (_, index) => () => new ColumnRegister(columns, removeEmptyChanges(keys.at(index))),
   );
+}
 
 /**
  * A cas from a value to itself changes nothing, so it becomes a read. With an unknown outcome, it
@@ -128,7 +138,7 @@ export function markRelevant(history: RegisterNumbers): Uint8Array {
     }
   }
 
-  keepObserved(from, uncertainWriters, { observed, keep });
+  if (uncertainWriters.size > 0) keepObserved(from, uncertainWriters, { observed, keep });
   return keep;
 }
 

@@ -16,62 +16,62 @@ import { markRelevant, NONE, type RegisterHistory } from "./register-history.js"
 import { findContradictingReads, findImpossibleAfterReads, Sources } from "./sources.js";
 
 export class RegisterKey extends KeyCheck {
-  readonly #history: RegisterHistory;
+  readonly key: string | null;
+  readonly operations: number;
+  /** Most keys are valid at once, and their histories are never needed again. So none is kept. */
+  readonly #load: () => RegisterHistory;
   /** The contradicting operations, if they were found without a search. */
   #clash: readonly number[] = [];
   /**
-   * For each operation of the search, which has only the relevant ones, its position in `#history`.
+   * For each operation of the search, which has only the relevant ones, its position in the history.
    */
   #positions: readonly number[] = [];
 
-  constructor(history: RegisterHistory) {
+  constructor(load: () => RegisterHistory) {
     super();
-    this.#history = history;
-    this.#decideWithoutSearch();
+    const history = load();
+    this.key = history.key;
+    this.operations = history.from.length;
+    this.#load = load;
+    this.#decideWithoutSearch(history);
     this.isOpen = this.answer === "unknown";
   }
 
-  get key(): string | null {
-    return this.#history.key;
-  }
-
-  get operations(): number {
-    return this.#history.from.length;
-  }
-
   explain(budget: RemainingSteps): Counterexample {
-    const shrinker = new Shrinker(this.#history, budget);
+    const history = this.#load();
+    const shrinker = new Shrinker(history, budget);
     const stuckAt = this.#positions[this.stuckAt];
     const smallest =
       stuckAt === undefined ? shrinker.smallestOf(this.#clash) : shrinker.smallestEndingAt(stuckAt);
-    return explainRegister(this.#history, smallest);
+    return explainRegister(history, smallest);
   }
 
   /** The checks that need no search, the fastest first. */
-  #decideWithoutSearch(): void {
-    if (findsOrder(this.#history)) {
+  #decideWithoutSearch(history: RegisterHistory): void {
+    if (findsOrder(history)) {
       this.answer = "valid";
       return;
     }
 
-    const answer = checkDistinct(this.#history);
+    const answer = checkDistinct(history);
     if (answer.kind !== "declined") this.answer = answer.kind;
     if (answer.kind === "valid") return;
 
     // If a single operation is impossible, that is the shortest explanation, whichever check found
     // the violation.
-    const impossible = new Sources(this.#history).impossible();
+    const impossible = new Sources(history).impossible();
     if (impossible.length > 0) this.#clash = impossible;
     else if (answer.kind === "invalid") this.#clash = answer.positions;
-    else this.#clash = findImpossibleAfterReads(this.#history);
+    else this.#clash = findImpossibleAfterReads(history);
 
-    if (this.#clash.length === 0) this.#clash = findContradictingReads(this.#history);
+    if (this.#clash.length === 0) this.#clash = findContradictingReads(history);
     if (this.#clash.length > 0) this.answer = "invalid";
   }
 
   protected createInput(): SearchInput {
-    const { from, to, start, end } = this.#history;
-    const keep = markRelevant(this.#history);
+    const history = this.#load();
+    const { from, to, start, end } = history;
+    const keep = markRelevant(history);
     const positions: number[] = [];
     for (let i = 0; i < keep.length; i++) if (keep[i] === 1) positions.push(i);
     this.#positions = positions;
@@ -84,7 +84,7 @@ export class RegisterKey extends KeyCheck {
       automaton,
       start: positions.map((i) => start[i]!),
       end: positions.map((i) => end[i]!),
-      seenUntil: seenUntil(this.#history, positions, automaton),
+      seenUntil: seenUntil(history, positions, automaton),
     };
   }
 }
