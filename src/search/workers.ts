@@ -6,6 +6,7 @@
  */
 
 import { availableParallelism } from "node:os";
+import { minBy } from "es-toolkit";
 import { explainNoDataDisk } from "../../nemesis/host/data-disk.js";
 import { killChild } from "../../nemesis/host/run-program.js";
 import { Guardian } from "../cluster/guardian.js";
@@ -26,6 +27,11 @@ interface RunnerOptions {
   readonly signal: AbortSignal;
   /** What becomes of the output of the user's code. Default: ignore. */
   readonly output?: "inherit" | "ignore";
+  /**
+   * Whether the latencies of runs are compared. A worker gets faster as it warms up, so it then ends
+   * as soon as it has no run. Default: it waits for the next one.
+   */
+  readonly comparesLatencies?: boolean;
 }
 
 /** Calls `work` with a new runner. No worker process is left when the promise settles. */
@@ -83,6 +89,9 @@ export class Runner {
   }
 
   async close(): Promise<void> {
+    const unused = [...this.#shared].filter(({ runs }) => runs === 0);
+    await Promise.all(unused.map((shared) => this.#closeShared(shared)));
+
     for (const { child } of this.#workers) killChild(child);
     await Promise.all([...this.#workers].map(({ ended }) => ended));
     await this.#guardian.close();
@@ -95,11 +104,13 @@ export class Runner {
     try {
       return await run(worker);
     } finally {
-      if (--shared.runs === 0) {
-        this.#shared.delete(shared);
-        await worker.close();
-      }
+      if (--shared.runs === 0 && this.#options.comparesLatencies) await this.#closeShared(shared);
     }
+  }
+
+  async #closeShared(shared: SharedWorker): Promise<void> {
+    this.#shared.delete(shared);
+    await (await shared.worker).close();
   }
 
   async #runAlone(test: ResolvedTest, run: RunJob): Promise<FinishedRun> {
@@ -115,9 +126,10 @@ export class Runner {
   #findShared(test: ResolvedTest): SharedWorker {
     const programs = identifyPrograms(test);
     const running = [...this.#shared].filter((one) => one.programs === programs);
-    return running.length < SHARED_WORKERS_MAX
-      ? this.#startShared(test, programs)
-      : running.toSorted((a, b) => a.runs - b.runs)[0]!;
+    const least = minBy(running, ({ runs }) => runs);
+    const takesIt =
+      least !== undefined && (least.runs === 0 || running.length >= SHARED_WORKERS_MAX);
+    return takesIt ? least : this.#startShared(test, programs);
   }
 
   #startShared(test: ResolvedTest, programs: string): SharedWorker {

@@ -137,7 +137,7 @@ export async function runPlannedSweep(
     };
   };
 
-  const { mistake } = await withRunner({ label: dir, signal }, (runner) =>
+  const { mistake } = await withRunner({ label: dir, signal, comparesLatencies: true }, (runner) =>
     runSearch({
       policy: createSweepPolicy(plan),
       jobs: limits.includes(1) ? 1 : limits[0]!,

@@ -78,6 +78,22 @@ test("the runs of a search share a worker", async () => {
   expect(listProcesses(label)).toEqual([]);
 });
 
+test.each([
+  ["gets the worker of the first", false, 1],
+  ["gets a new worker if their latencies are compared", true, 2],
+])("of two runs of a search in a row, the second %s", async (_, comparesLatencies, count) => {
+  const resolved = planReference({ nodes: "1", timeLimit: "0.5", rate: "20" });
+  const seen = new Set<number>();
+  const observer = { phase: () => listWorkers().forEach((pid) => seen.add(pid)) };
+
+  const options = { label, signal: new AbortController().signal, comparesLatencies };
+  await withRunner(options, async (runner) => {
+    await runner.run(resolved, { out: label, observer }, true);
+    await runner.run(resolved, { out: label, observer }, true);
+  });
+  expect([seen.size, listProcesses(label)]).toEqual([count, []]);
+});
+
 /** Enough of a history for a weak store to have returned a stale value. */
 const awaitHistory = () =>
   until(
