@@ -176,8 +176,8 @@ const includeAllTests = (rounds: string) => ({
  * the tests that `npm test` leaves out.
  */
 const SYSTEM: TestUserConfig = {
-  // More than two cores: tests with processes often wait.
-  maxWorkers: 3,
+  // Twice the two cores: tests with processes often wait.
+  maxWorkers: 4,
   globalSetup: GLOBAL_SETUP,
   teardownTimeout: 60_000,
   // Projects begin in the order of their names. The longest files come first, and the short ones that

@@ -2,6 +2,7 @@ import { appendFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { freshDir, kvtest, kvtestHere, listProcesses, until } from "./kvtest.js";
+import { askKvtest } from "./resident.js";
 import { project } from "./suite-project.js";
 import { listDrawnClusters, parseResults, readResultFiles } from "./suite-results.js";
 
@@ -57,7 +58,7 @@ test("a killed part continues from its file, and the merged campaign contains ev
   expect(page).toContain(command);
   expect(page).not.toMatch(/<script|src="http|href="http/);
   const words = [...command.split(" ").slice(2), "--fail-fast"];
-  expect((await kvtest(words, dir)).exitCode).toBe(1);
+  expect((await askKvtest(words, dir)).exitCode).toBe(1);
 });
 
 test("a database that does not start ends the campaign early, and never passes", async () => {
@@ -67,7 +68,7 @@ test("a database that does not start ends the campaign early, and never passes",
   run: { nodes: 1 }
   start: { command: "false", args: ["{port}"] }
   http: { read: { path: "/{key}" }, write: { path: "/{key}" } }`);
-  const { exitCode, stdout } = await kvtest(["campaign", "--jobs", "1"], dir);
+  const { exitCode, stdout } = await askKvtest(["campaign", "--jobs", "1"], dir);
 
   expect([exitCode, stdout]).toEqual([2, expect.stringContaining("n1 ended before it was ready")]);
 });
@@ -81,7 +82,7 @@ test("a campaign repeats a written test with many seeds, and keeps the report of
     join(dir, "kvtest.config.yaml"),
     `run: { nemesis: none }\ntests: [{ name: calm, run: { ${calm} } }, { name: stale, run: { ${stale} } }]`,
   );
-  const { exitCode, stdout } = await kvtest(["campaign", "--runs", "2", "--json"], dir);
+  const { exitCode, stdout } = await askKvtest(["campaign", "--runs", "2", "--json"], dir);
 
   const results = parseResults(stdout);
   expect([exitCode, ...results.map(({ outcome }) => outcome)]).toEqual([1, "pass", "fail"]);

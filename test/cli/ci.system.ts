@@ -15,6 +15,7 @@ import {
   repeatUntil,
   until,
 } from "./kvtest.js";
+import { askKvtest } from "./resident.js";
 import { project } from "./suite-project.js";
 import { readResultFiles } from "./suite-results.js";
 
@@ -46,7 +47,7 @@ describe.skipIf(!hasPython)("an HTTP store written in Python", () => {
     // On a busy machine, too few operations may succeed in these two seconds.
     const { exitCode, stdout, stderr } = await repeatUntil<CommandResult>(
       isDecided,
-      async (seed) => kvtest(["ci", "--junit", "out/junit.xml", "--seed", String(seed)], dir),
+      async (seed) => askKvtest(["ci", "--junit", "out/junit.xml", "--seed", String(seed)], dir),
       1,
     );
     expect(exitCode, stdout.slice(stdout.indexOf(" killed")) + stderr).toBe(0);
@@ -176,7 +177,7 @@ tests:
     database: { name: broken, start: { command: "false" }, ${http} }
   - { name: the reference store, run: { rate: 100 } }
 `);
-  const { exitCode, stdout } = await kvtest(["ci", "--quiet"], dir);
+  const { exitCode, stdout } = await askKvtest(["ci", "--quiet"], dir);
   expect(stdout).toMatch(
     /UNKNOWN +broken\n +why +the run failed: n\d ended before it was ready; its log:\n +runs/,
   );

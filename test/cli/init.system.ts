@@ -8,13 +8,13 @@ import {
   freshDir,
   isDecided,
   isInvalid,
-  kvtest,
   listProcesses,
   program,
   repeatUntil,
   repoRoot,
 } from "./kvtest.js";
-import { HAS_NAMESPACES, kvtestAsUser } from "./ordinary-user.js";
+import { HAS_NAMESPACES } from "./ordinary-user.js";
+import { askKvtest, askKvtestAsUser } from "./resident.js";
 
 const readDefinition = (dir: string): unknown =>
   (parse(readFileSync(join(dir, "kvtest.config.yaml"), "utf8")) as { readonly database: unknown })
@@ -37,7 +37,7 @@ test.runIf(HAS_NAMESPACES)(
     const compose = join(dir, "docker-compose.yml");
     const ordered = "ROLE: follower, KEEPS_ORDER: 1";
     writeFileSync(compose, readFileSync(compose, "utf8").replace("ROLE: follower", ordered));
-    const init = await kvtestAsUser(
+    const init = await askKvtestAsUser(
       ["init", "--set", "failover=never", "--set", "compose.programs=machine", ...REQUESTS],
       dir,
     );
@@ -58,7 +58,7 @@ test.runIf(HAS_NAMESPACES)(
     );
     const run = await repeatUntil(
       isInvalid,
-      async (seed) => kvtestAsUser(["run", ...SHORT, "--verbose", "--seed", String(seed)], dir),
+      async (seed) => askKvtestAsUser(["run", ...SHORT, "--verbose", "--seed", String(seed)], dir),
       1,
     );
     expect([run.exitCode, run.stdout], run.stderr).toEqual([
@@ -96,7 +96,7 @@ test("a correct store with a second port, a join flag and failing followers pass
   ];
   const write = `curl localhost/set -d '{"key":"a","value":"b"}'`;
   const requests = ["--write", write, "--read", "curl localhost/get?key=a"];
-  const init = await kvtest(
+  const init = await askKvtest(
     ["init", "notes", "--set", "failover=never", ...start, ...requests, "--no-workflow"],
     top,
   );
@@ -119,7 +119,7 @@ test("a correct store with a second port, a join flag and failing followers pass
   });
   const run = await repeatUntil(
     isDecided,
-    async (seed) => kvtest(["run", ...SHORT, "--seed", String(seed)], dir),
+    async (seed) => askKvtest(["run", ...SHORT, "--seed", String(seed)], dir),
     1,
   );
   expect(run.exitCode, run.stdout + run.stderr).toBe(0);
@@ -176,7 +176,7 @@ test.runIf(process.platform === "linux" && findExecutable("script") !== null)(
 
 test("if the store does not fit, no file is written", async () => {
   const dir = copyStore();
-  const { exitCode, stderr } = await kvtest(
+  const { exitCode, stderr } = await askKvtest(
     ["init", "--start", FIRST, "--nodes", "1", ...REQUESTS],
     dir,
   );
@@ -202,7 +202,7 @@ test("followers that answer everything with a server error leave one line open, 
     "--peer",
     "{host}:{port}",
   ];
-  const init = await kvtest(["init", "--set", "failover=never", ...start, ...RAW], dir);
+  const init = await askKvtest(["init", "--set", "failover=never", ...start, ...RAW], dir);
   expect(init.stdout, init.stderr).toMatch(
     /\nn3 +failed: HTTP 500 internal error .*\nFINDING: reads fail at n2, n3/,
   );
@@ -212,9 +212,9 @@ test("followers that answer everything with a server error leave one line open, 
     2,
     expect.stringMatching(/# CHANGE: reads fail at n2, n3\n.*\n +clientNodes: CHANGE/),
   ]);
-  expect((await kvtest(["run"], dir)).exitCode).toBe(254);
+  expect((await askKvtest(["run"], dir)).exitCode).toBe(254);
   writeFileSync(file, suite.replace("clientNodes: CHANGE", ""));
-  const run = await kvtest(["run", "--time-limit", "1", "--recovery-timeout", "2s"], dir);
+  const run = await askKvtest(["run", "--time-limit", "1", "--recovery-timeout", "2s"], dir);
   expect([run.exitCode, run.stdout], run.stderr).toEqual([
     2,
     expect.stringContaining("n2, n3 served no operation"),
@@ -223,7 +223,7 @@ test("followers that answer everything with a server error leave one line open, 
 
 test.runIf(HAS_NAMESPACES)("the ports that the nodes listen on are adopted", async () => {
   const dir = copyStore(freshDir(), "fixed-ports.mjs");
-  const init = await kvtest(
+  const init = await askKvtest(
     [
       "init",
       "--set",
@@ -252,7 +252,7 @@ test("a router in front of the nodes gets all clients", async () => {
   const write = `curl localhost/set -d '{"key":"a","value":"b"}'`;
   const requests = ["--write", write, "--read", "curl localhost/get?key=a"];
   const router = ["--router", "node router.mjs {port} {nodes...}", "--peer", "{host}:{port}"];
-  const init = await kvtest(
+  const init = await askKvtest(
     ["init", "--start", FIRST, "--nodes", "1", ...router, ...requests],
     dir,
   );
@@ -264,7 +264,7 @@ test("a router in front of the nodes gets all clients", async () => {
   expect(init.stderr).not.toContain("measuring the failover");
   const run = await repeatUntil(
     isDecided,
-    async () => kvtest(["run", "--time-limit", "1", "--json"], dir),
+    async () => askKvtest(["run", "--time-limit", "1", "--json"], dir),
     1,
   );
   expect([run.exitCode, run.stdout], run.stderr).toEqual([
@@ -278,7 +278,7 @@ test("init measures how long the store takes to replace its leader, and writes t
   const start = ["--start", "node store.mjs {name} {port} {data} {peers}", "--no-workflow"];
   const requests = ["--write", "curl -X PUT localhost/kv/a -d 1", "--read", "curl localhost/kv/a"];
 
-  const { stdout, stderr } = await kvtest(["init", ...start, ...requests], dir);
+  const { stdout, stderr } = await askKvtest(["init", ...start, ...requests], dir);
 
   expect(stdout, stderr).toContain("failover: the other nodes served every key within");
   // The shortest election timeout of this store is 700 ms, counted from the last heartbeat.
@@ -340,7 +340,7 @@ test("if the store keeps each write and answers 500, init points to its logs", a
 
   const start = ["--nodes", "1", "--start", "node store.cjs {host} {port}"];
   const requests = ["--write", "curl -X PUT localhost/foo -d bar", "--read", "curl localhost/foo"];
-  const { exitCode, stderr } = await kvtest(["init", ...start, ...requests], dir);
+  const { exitCode, stderr } = await askKvtest(["init", ...start, ...requests], dir);
   expect([exitCode, stderr]).toEqual([254, expect.stringContaining("may say why the writes fail")]);
   expect(stderr).not.toContain("Change the flags");
 });

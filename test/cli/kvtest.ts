@@ -6,8 +6,9 @@ import { tmpdir } from "node:os";
 import { join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { execa } from "execa";
-import { expect, vi } from "vitest";
+import { expect } from "vitest";
 import { runArguments } from "../../src/cli/program.js";
+import { type CommandResult, captureCommand } from "./capture-command.js";
 
 export const repoRoot = fileURLToPath(new URL("../..", import.meta.url));
 export const program = join(repoRoot, "dist/src/cli/main.js");
@@ -15,11 +16,7 @@ export const program = join(repoRoot, "dist/src/cli/main.js");
 /** Creates an empty directory. It is removed after the last test, see ../support/temporary-folder.mjs. */
 export const freshDir = (): string => mkdtempSync(`${process.env["FOLDER_OF_TESTS"] ?? tmpdir()}/`);
 
-export interface CommandResult {
-  readonly exitCode: number | undefined;
-  readonly stdout: string;
-  readonly stderr: string;
-}
+export type { CommandResult };
 
 export interface RunningCommand extends PromiseLike<CommandResult> {
   kill(signal: NodeJS.Signals): boolean;
@@ -51,42 +48,14 @@ let previous: Promise<unknown> = Promise.resolve();
 
 /**
  * Like `kvtest`, but in this process, which takes a tenth of the time. For commands that only read
- * files and print. They run one after the other, because they share the working directory and the
- * output.
+ * files and print. They run one after the other.
  */
 export function kvtestHere(args: readonly string[], cwd = repoRoot): Promise<CommandResult> {
-  const result = previous.then(() => runHere(args, cwd));
+  const result = previous.then(() =>
+    captureCommand(runArguments, { words: [program, ...args], cwd }),
+  );
   previous = result.catch(() => undefined);
   return result;
-}
-
-async function runHere(args: readonly string[], cwd: string): Promise<CommandResult> {
-  const written = { stdout: "", stderr: "" };
-  const spies = (["stdout", "stderr"] as const).map((name) =>
-    vi.spyOn(process[name], "write").mockImplementation((text) => {
-      written[name] += String(text);
-      return true;
-    }),
-  );
-  const { argv } = process;
-  const home = process.cwd();
-  process.argv = [process.execPath, program, ...args];
-  process.chdir(cwd);
-  try {
-    const failed = await runArguments(args);
-    const exitCode = failed ?? Number(process.exitCode ?? 0);
-    // Without the last line break, like execa.
-    return {
-      exitCode,
-      stdout: written.stdout.replace(/\n$/, ""),
-      stderr: written.stderr.replace(/\n$/, ""),
-    };
-  } finally {
-    for (const spy of spies) spy.mockRestore();
-    process.exitCode = undefined;
-    process.argv = argv;
-    process.chdir(home);
-  }
 }
 
 /**
@@ -160,6 +129,6 @@ export async function until<T>(
         `${condition}: not within ${withinMs} ms; last value: ${JSON.stringify(value)}`,
       );
     }
-    await new Promise((resolve) => setTimeout(resolve, 20));
+    await new Promise((resolve) => setTimeout(resolve, 50));
   }
 }

@@ -2,7 +2,8 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { linesWith } from "../support/wording.js";
-import { kvtest, kvtestHere } from "./kvtest.js";
+import { kvtestHere } from "./kvtest.js";
+import { askKvtest } from "./resident.js";
 import { createQuirkyProject } from "./suite-project.js";
 
 const rest = "tests: [{ name: short, run: { nemesis: none, time-limit: 1s } }]";
@@ -12,7 +13,7 @@ test.each([
   ["fails the run if the definition forbids it", "failOnLog: [index .* range]", 1],
 ])("a panic in a log %s, in every output", async (_, fields, exitCode) => {
   const dir = createQuirkyProject("panics", { fields, rest });
-  const ci = await kvtest(["ci", "--junit", "junit.xml"], dir);
+  const ci = await askKvtest(["ci", "--junit", "junit.xml"], dir);
   const again = await kvtestHere(["check", "runs/latest"], dir);
   expect([ci.exitCode, again.exitCode], ci.stdout + ci.stderr).toEqual([exitCode, exitCode]);
 

@@ -9,11 +9,11 @@ import {
   type CommandResult,
   freshDir,
   isInvalid,
-  kvtest,
   kvtestHere,
   listProcesses,
   repeatUntil,
 } from "./kvtest.js";
+import { askKvtest } from "./resident.js";
 
 const dir = freshDir();
 afterAll(() => expect(listProcesses(dir)).toEqual([]));
@@ -23,7 +23,7 @@ const run = (out: string): Promise<CommandResult> =>
   repeatUntil(
     isInvalid,
     async (seed) =>
-      kvtest(
+      askKvtest(
         `run --nodes 3 --mode leader --read-from any --write-quorum 0 --replication-delay 100..300 --workload unique-register --time-limit 1500ms --rate 100 --seed ${seed} --quiet --out ${out}`.split(
           " ",
         ),

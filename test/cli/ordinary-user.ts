@@ -46,24 +46,28 @@ export const shellAsUser = (
   variables: readonly string[],
 ): RunningCommand => runAsUser(["sh", "-ec", script], dir, variables);
 
+/**
+ * Gives the folder to the user. Returns the user's variables, and the words before a command that runs
+ * there with them. Further variables may follow those words.
+ */
+export function prepareUser(dir: string) {
+  const asUser = prepareWithoutRoot(dir, repoRoot);
+  chmodSync(dir, 0o755);
+  const env = {
+    HOME: dir,
+    PATH: `${dirname(process.execPath)}:/usr/bin:/bin`,
+    NODE_OPTIONS: process.env["NODE_OPTIONS"] ?? "",
+  };
+  const settings = Object.entries(env).map(([name, value]) => `${name}=${value}`);
+  return { env, prefix: [...asUser, "env", "-i", "-C", dir, ...settings] };
+}
+
 function runAsUser(
   line: readonly string[],
   dir: string,
   variables: readonly string[],
 ): ReturnType<typeof kvtestAsUser> {
-  const asUser = prepareWithoutRoot(dir, repoRoot);
-  chmodSync(dir, 0o755);
-  const env = [
-    "env",
-    "-i",
-    "-C",
-    dir,
-    `HOME=${dir}`,
-    `PATH=${dirname(process.execPath)}:/usr/bin:/bin`,
-    `NODE_OPTIONS=${process.env["NODE_OPTIONS"] ?? ""}`,
-    ...variables,
-  ];
-  const [command, ...words] = [...asUser, ...env, ...line];
+  const [command, ...words] = [...prepareUser(dir).prefix, ...variables, ...line];
   // As in `kvtest`.
   return execa(command!, words, { reject: false, cwd: repoRoot }) as unknown as ReturnType<
     typeof kvtestAsUser

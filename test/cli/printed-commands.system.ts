@@ -5,6 +5,7 @@ import { dirname, join } from "node:path";
 import { split } from "shlex";
 import { expect, test } from "vitest";
 import { freshDir, kvtest, kvtestHere, until } from "./kvtest.js";
+import { askKvtest } from "./resident.js";
 import { createQuirkyProject } from "./suite-project.js";
 
 /** The arguments of each distinct command line in a text. */
@@ -31,11 +32,11 @@ test.each([
 ])("each line that a failing %s prints shows the failure again (%#)", async (command, flags) => {
   const dir = freshDir();
   writeFileSync(join(dir, "my suite.yaml"), SUITE);
-  const { stdout, stderr } = await kvtest([command, ...split(flags), "--seed", "1"], dir);
+  const { stdout, stderr } = await askKvtest([command, ...split(flags), "--seed", "1"], dir);
   expect(listCommands(stdout), stdout + stderr).not.toEqual([]);
 
   for (const args of listCommands(stdout)) {
-    const again = await kvtest(args, dir);
+    const again = await askKvtest(args, dir);
     expect(again.exitCode, `${args.join(" ")}\n${again.stdout}\n${again.stderr}`).toBe(1);
   }
 });
@@ -61,14 +62,14 @@ test("the line of an interrupted sweep continues it, with the violation that it 
   const [line] = listCommands(first.stdout);
   expect(line, first.stdout + first.stderr).toContain("--seed");
 
-  const second = await kvtest(line!, dir);
+  const second = await askKvtest(line!, dir);
   expect([second.exitCode, second.stderr]).toEqual([1, expect.stringContaining("continuing")]);
 });
 
 test("the first run that init suggests is possible with a single node", async () => {
   const dir = createQuirkyProject("");
   const requests = '--write "curl -X PUT localhost/a -d 7" --read "curl localhost/a"';
-  const init = await kvtest(
+  const init = await askKvtest(
     split(`init --nodes 1 --start "node store.cjs {port} {data}" ${requests}`),
     dir,
   );
@@ -76,10 +77,10 @@ test("the first run that init suggests is possible with a single node", async ()
   expect(run, init.stdout + init.stderr).toEqual(["run", "--nemesis", "kill"]);
 
   // Whether so short a run has a verdict depends on the machine.
-  const { stdout, stderr } = await kvtest([...run!, "--time-limit", "0.5"], dir);
+  const { stdout, stderr } = await askKvtest([...run!, "--time-limit", "0.5"], dir);
   expect(stdout, stderr).toMatch(/^(VALID|INVALID|UNKNOWN) /);
   expect(JSON.parse(readFileSync(join(dir, "runs/latest/config.json"), "utf8")).rate).toBe(200);
-  expect((await kvtest([...ci!, "--list"], dir)).exitCode).toBe(0);
+  expect((await askKvtest([...ci!, "--list"], dir)).exitCode).toBe(0);
 });
 
 /** The arguments of the first command line that an error suggests. */
@@ -106,7 +107,7 @@ test.each<[string, Record<string, string>]>([
   }
 
   // Without a terminal, init names the flags for which it would ask.
-  const { stderr } = await kvtest(findHint((await kvtest([command], dir)).stderr), dir);
+  const { stderr } = await askKvtest(findHint((await askKvtest([command], dir)).stderr), dir);
   expect(stderr.match(/(?<=^ +)--\w+/gm), stderr).toEqual(["--write", "--read"]);
 });
 
@@ -115,8 +116,8 @@ test.each([
   ["--container run", "--help"],
 ])("the hint of kvtest %s is accepted with %s", async (line, flag) => {
   const dir = freshDir();
-  const hint = findHint((await kvtest(split(line), dir)).stderr);
-  const { exitCode, stderr } = await kvtest([...hint, flag], dir);
+  const hint = findHint((await askKvtest(split(line), dir)).stderr);
+  const { exitCode, stderr } = await askKvtest([...hint, flag], dir);
   expect(exitCode, stderr).toBe(0);
 });
 
@@ -125,10 +126,10 @@ test.each([["json"], ["quiet"], ["verbose"], ["out", "results"]])(
   async (name, ...values) => {
     const dir = freshDir();
     writeFileSync(join(dir, "kvtest.config.yaml"), SUITE.replace("{", `{ ${name}: true,`));
-    const hint = findHint((await kvtest(["ci"], dir)).stderr);
+    const hint = findHint((await askKvtest(["ci"], dir)).stderr);
 
     writeFileSync(join(dir, "kvtest.config.yaml"), SUITE);
-    const { exitCode, stderr } = await kvtest([...hint, ...values, "--seed", "1"], dir);
+    const { exitCode, stderr } = await askKvtest([...hint, ...values, "--seed", "1"], dir);
     expect(exitCode, stderr).toBe(1);
   },
 );
@@ -136,13 +137,13 @@ test.each([["json"], ["quiet"], ["verbose"], ["out", "results"]])(
 test("the draft of a failed init can be corrected and tried as its hint says", async () => {
   const dir = createQuirkyProject("");
   const requests = '--write "curl -X PUT localhost/a -d 7" --read "curl localhost/a"';
-  const { stderr } = await kvtest(
+  const { stderr } = await askKvtest(
     split(`init --nodes 1 --start "node misspelled.cjs {port} {data}" ${requests}`),
     dir,
   );
 
   const draft = stderr.slice(stderr.indexOf("\ndatabase:"));
   writeFileSync(join(dir, "kvtest.config.yaml"), draft.replace("misspelled", "store"));
-  const tried = await kvtest(findHint(stderr), dir);
+  const tried = await askKvtest(findHint(stderr), dir);
   expect(tried.exitCode, stderr + tried.stderr).toBe(0);
 });

@@ -6,6 +6,7 @@ import { expect, test } from "vitest";
 import { checkHistory } from "../../checker/index.js";
 import { findFreePorts } from "../../src/cluster/free-ports.js";
 import { kvtest, listProcesses, until } from "./kvtest.js";
+import { askKvtest } from "./resident.js";
 import { createQuirkyProject } from "./suite-project.js";
 
 const WIPE = [
@@ -46,10 +47,10 @@ function readWhileChanging(read: () => readonly string[]): readonly string[] {
 }
 
 test("a wipe excuses the data that it destroys, but no earlier violation", async () => {
-  const correct = await kvtest(WIPE, createQuirkyProject(""));
+  const correct = await askKvtest(WIPE, createQuirkyProject(""));
   expect(correct.exitCode, correct.stdout + correct.stderr).toBe(2);
 
-  const broken = await kvtest([...WIPE, "--verbose"], createQuirkyProject("ignores-updates"));
+  const broken = await askKvtest([...WIPE, "--verbose"], createQuirkyProject("ignores-updates"));
   expect(broken.exitCode, broken.stdout).toBe(1);
   expect(broken.stdout).toMatch(/before\s+any\s+fault/);
 });
@@ -86,7 +87,7 @@ test("--fail-fast does not wait for a cluster that is still starting", async () 
     rest: "run: { nemesis: pause, trials: all }",
   });
 
-  const { exitCode, stderr } = await kvtest(["ci", "--jobs", "2", "--fail-fast"], dir);
+  const { exitCode, stderr } = await askKvtest(["ci", "--jobs", "2", "--fail-fast"], dir);
   expect(exitCode, stderr).toBe(1);
   const clusters = dirname(realpathSync(join(dir, "runs/latest")));
   expect(readdirSync(clusters).filter((name) => name !== "latest")).toHaveLength(1);

@@ -7,6 +7,7 @@ import { listRecords, type SweepLine } from "../../src/sweep/parts.js";
 import { SHARES } from "../../src/sweep/plan.js";
 import type { SweepReport } from "../../src/sweep/report.js";
 import { freshDir, kvtest, kvtestHere, listProcesses, until } from "./kvtest.js";
+import { askKvtest } from "./resident.js";
 import { createQuirkyProject } from "./suite-project.js";
 
 type SweepOutput = SweepReport & { readonly dir: string };
@@ -39,7 +40,7 @@ test("Ctrl-C prints the table and leaves no process, and the same command contin
   expect(ended.stdout).toMatch(/continue +npx kvtest sweep --write-quorum 0..1 /);
   expect(listProcesses(dir)).toEqual([]);
 
-  const again = await kvtest([...words, "--json"], dir);
+  const again = await askKvtest([...words, "--json"], dir);
   const { settings } = JSON.parse(again.stdout) as SweepOutput;
   expect([again.exitCode, listFolders(join(dir, "runs")).length]).toEqual([0, 1]);
   expect(join(dir, settings[0]!.dirs[0]!)).toBe(measured);
@@ -79,7 +80,7 @@ test("real settings are measured one at a time, and then share one search", asyn
   const dir = freshDir();
   const store = "--mode quorum --nodes 3 --read-quorum 2 --write-quorum 2,3 --nemesis kill";
   const words = `sweep ${store} --expect fresh --rate 100 --time-limit 2 --for 0 --runs 1 --seed 1 --json`;
-  const { stdout, exitCode } = await kvtest(words.split(" "), dir);
+  const { stdout, exitCode } = await askKvtest(words.split(" "), dir);
   const report = JSON.parse(stdout) as SweepOutput;
   expect([exitCode, report.settings.map(({ survives }) => survives?.count)]).toEqual([0, [1, 0]]);
 
@@ -102,7 +103,7 @@ test("a sweep recommends by what its file expects, and says that the file simula
   writeFileSync(join(dir, "db.yaml"), `run: { ${load}, ${stale}, expect: [converges, durable] }`);
 
   const words = "sweep --db db.yaml --concurrency 4,6 --nemesis none --runs 1 --seed 1 --json";
-  const { exitCode, stdout, stderr } = await kvtest(words.split(" "), dir);
+  const { exitCode, stdout, stderr } = await askKvtest(words.split(" "), dir);
   expect(exitCode, stdout + stderr).toBe(0);
   const page = join(dir, (JSON.parse(stdout) as SweepOutput).dir, "sweep.html");
   expect(readFileSync(page, "utf8")).toContain("a simulated network");
@@ -131,7 +132,7 @@ test("a run whose worker dies after a violation keeps that violation", async () 
 
 test("a sweep warns once that the nodes may not read the variable that it varies, and repeats that in its answer", async () => {
   const words = "sweep --nemesis none --set QUORUN=1,2 --time-limit 1 --for 0 --runs 1";
-  const { stdout, stderr } = await kvtest(words.split(" "), createQuirkyProject(""));
+  const { stdout, stderr } = await askKvtest(words.split(" "), createQuirkyProject(""));
   expect(stderr.match(/QUORUN is not in the definition/g), stderr).toHaveLength(1);
   expect(stdout).toContain("The definition does not name QUORUN");
 });
@@ -142,7 +143,7 @@ test("a setting that cannot start is reported at once, and tried only once", asy
   const http = { read: { path: "/{key}" }, write: { path: "/{key}" } };
   writeFileSync(join(dir, "db.yaml"), JSON.stringify({ name: "store", start, http }));
 
-  const { stderr, exitCode } = await kvtest("sweep --db db.yaml --set w=4,5".split(" "), dir);
+  const { stderr, exitCode } = await askKvtest("sweep --db db.yaml --set w=4,5".split(" "), dir);
   expect(stderr.match(/w=\d cannot be tested|bad quorum \d/g)?.slice(0, 3), stderr).toEqual([
     "w=4 cannot be tested",
     "bad quorum 4",

@@ -6,7 +6,8 @@ import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { stringify } from "yaml";
-import { freshDir, isDecided, kvtest, listProcesses, repeatUntil } from "../cli/kvtest.js";
+import { freshDir, isDecided, listProcesses, repeatUntil } from "../cli/kvtest.js";
+import { askKvtest } from "../cli/resident.js";
 
 async function runStore(more: object) {
   const dir = freshDir();
@@ -30,7 +31,7 @@ async function runStore(more: object) {
   ];
   const result = await repeatUntil(
     isDecided,
-    async (seed) => kvtest([...args, "--seed", String(seed)], dir),
+    async (seed) => askKvtest([...args, "--seed", String(seed)], dir),
     1,
   );
   expect(listProcesses(dir)).toEqual([]);

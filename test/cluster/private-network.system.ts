@@ -10,6 +10,7 @@ import { addDescendants, isAlive, listProcesses } from "../../nemesis/host/proce
 import { readSocketTable } from "../../nemesis/host/sockets.js";
 import { freshDir, kvtest } from "../cli/kvtest.js";
 import { HAS_NAMESPACES, kvtestAsUser } from "../cli/ordinary-user.js";
+import { askKvtestAsUser } from "../cli/resident.js";
 import { missingFor } from "../database/installed.js";
 
 /** A directory with db.yaml. */
@@ -58,7 +59,7 @@ test.runIf(HAS_NAMESPACES).each([
   ["127.0.0.1", "at 1s delay all latency=20ms for 2s; at 3s isolate n1 for 2s"],
 ])("a store that listens on %s and dials 127.0.0.1 works, with: %s", async (host, faults) => {
   const dir = defineStore(host);
-  const { exitCode, stdout, stderr } = await kvtestAsUser(
+  const { exitCode, stdout, stderr } = await askKvtestAsUser(
     [...RUN, "--time-limit", "6", "--faults", faults, "--verbose"],
     dir,
   );

@@ -9,12 +9,12 @@ import {
   freshDir,
   isDecided,
   isInvalid,
-  kvtest,
   kvtestHere,
   listProcesses,
   repeatUntil,
   repoRoot,
 } from "../cli/kvtest.js";
+import { askKvtest } from "../cli/resident.js";
 import { linesWith, shortenLists } from "../support/wording.js";
 
 /** Creates a folder with the definition and the program of the fixture. */
@@ -34,7 +34,7 @@ const run = async (
   dir: string,
   ...args: readonly string[]
 ): Promise<Result & { readonly exitCode: number }> => {
-  const { exitCode, stdout, stderr } = await kvtest(
+  const { exitCode, stdout, stderr } = await askKvtest(
     ["run", "--db", "ledger.ts", ...args, ...SHORT, "--json"],
     dir,
   );
@@ -77,7 +77,7 @@ test("a database without conflict checks loses updates, and the run can be repea
       expect.stringContaining(`${flag} has no effect`),
     ]);
   }
-  const again = await kvtest([...like, "--fail-fast", "--json"], dir);
+  const again = await askKvtest([...like, "--fail-fast", "--json"], dir);
   const { dir: repeated } = JSON.parse(again.stdout) as Result;
   expect(readFileSync(join(dir, repeated, "config.json"), "utf8")).toContain('"checks": "off"');
 });
@@ -98,7 +98,7 @@ export default { ...ledger({ checks: "on" }), start: ${start} };`;
     "1",
     "--json",
   ];
-  const { stdout } = await kvtest(flags, dir);
+  const { stdout } = await askKvtest(flags, dir);
   const result = JSON.parse(stdout) as Result;
   expect(result).toMatchObject({
     because: expect.stringContaining('n1 logged "panic: lost a page"'),
@@ -129,7 +129,7 @@ tests:
     .slice(0, 6)
     .join("\n");
   writeFileSync(join(dir, "kvtest.config.yaml"), text);
-  expect((await kvtest(["ci", "--only", "check", "--seed", "1"], dir)).stdout).toContain(
+  expect((await askKvtest(["ci", "--only", "check", "--seed", "1"], dir)).stdout).toContain(
     "2 passed",
   );
 });
@@ -150,7 +150,7 @@ test("a sweep compares the settings of a database with its own client and worklo
   // Only one account has money at first, so a few transfers might all be refused.
   const sweep = ["sweep", ...flags, ...SHORT, "--for", "0", "--runs", "1", "--json"];
   const attempt = async (seed: number) =>
-    kvtest([...sweep, "--seed", String(seed)], createProject());
+    askKvtest([...sweep, "--seed", String(seed)], createProject());
   const { stdout } = await repeatUntil(isDecided, attempt, 1);
   // With --for 0, only the best setting is tested to the end. That may be either.
   expect(JSON.parse(stdout), stdout).toMatchObject({
@@ -175,7 +175,7 @@ test("the client can be a program in any language", async () => {
     client: { command: "python3", args: ["no-client.py"] },
   };
   writeFileSync(join(dir, "broken.yaml"), JSON.stringify(broken));
-  const { exitCode, stderr } = await kvtest(["run", "--db", "broken.yaml"], dir);
+  const { exitCode, stderr } = await askKvtest(["run", "--db", "broken.yaml"], dir);
   expect([exitCode, stderr]).toEqual([
     254,
     expect.stringMatching(/no client can connect: .*no-client\.py/s),
@@ -195,7 +195,7 @@ test("the client can be a program in any language", async () => {
   ];
   const ended = await repeatUntil<CommandResult>(
     isDecided,
-    async (seed) => kvtest([...flags, "--seed", String(seed)], dir),
+    async (seed) => askKvtest([...flags, "--seed", String(seed)], dir),
     1,
   );
   expect(JSON.parse(ended.stdout || ended.stderr)).toMatchObject({

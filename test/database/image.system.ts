@@ -6,9 +6,18 @@
 import { execFileSync } from "node:child_process";
 import { readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { execa } from "execa";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { findExecutable } from "../../nemesis/host/run-program.js";
-import { freshDir, isDecided, kvtest, listProcesses, repeatUntil, until } from "../cli/kvtest.js";
+import {
+  freshDir,
+  isDecided,
+  kvtest,
+  listProcesses,
+  program,
+  repeatUntil,
+  until,
+} from "../cli/kvtest.js";
 import { runInProject } from "../run/broken-stores.js";
 import { linesWith } from "../support/wording.js";
 import { buildImage } from "./build-image.js";
@@ -78,14 +87,10 @@ test("the process that podman leaves behind for an ordinary user ends with kvtes
   // The real one starts it only for a user with subordinate ids.
   const script = `#!/bin/sh\n_PODMAN_PAUSE=1 setsid -f tail -f "$0" >/dev/null 2>&1\necho "Error: paused" >&2\nexit 1`;
   writeFileSync(join(dir, "podman"), script, { mode: 0o755 });
-  const { output } = await runInProject(
-    dir,
-    ["run", "--db", "redis", "--db-image", "localhost/none"],
-    {
-      PATH: `${dir}:${process.env["PATH"]}`,
-    },
-  );
-  expect(output).toContain("podman: Error: paused");
+  const args = [program, "run", "--db", "redis", "--db-image", "localhost/none"];
+  const env = { PATH: `${dir}:${process.env["PATH"]}` };
+  const { stderr } = await execa(process.execPath, args, { cwd: dir, env, reject: false });
+  expect(stderr).toContain("podman: Error: paused");
   await until(
     "it has ended",
     () => listProcesses(dir),

@@ -1,7 +1,7 @@
 /** Transactions and actions that are written as commands of Redis, on a real Redis. */
 
 import { expect, test } from "vitest";
-import { kvtest } from "../cli/kvtest.js";
+import { askKvtest } from "../cli/resident.js";
 import { project } from "../cli/suite-project.js";
 import { missingFor } from "./installed.js";
 
@@ -28,6 +28,6 @@ test.runIf(hasRedis).each([
   ["{ begin: MULTI, commit: DISCARD }", "SAVE", 254, /yaml:10: redis.transaction: .*2 results/],
 ])("the transaction %s and the action %s exit with %i", async (transaction, action, code, says) => {
   const args = ["run", "--faults", "at 0s action save n1 for 500ms"];
-  const { exitCode, stdout, stderr } = await kvtest(args, createProject(transaction, action));
+  const { exitCode, stdout, stderr } = await askKvtest(args, createProject(transaction, action));
   expect([exitCode, stdout + stderr]).toEqual([code, expect.stringMatching(says)]);
 });

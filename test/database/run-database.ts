@@ -5,22 +5,23 @@ import { join } from "node:path";
 import { expect } from "vitest";
 import type { RunVerdict } from "../../checker/judge.js";
 import type { RunConfig } from "../../src/core/test-spec.js";
-import { freshDir, kvtest, listProcesses, type RunningCommand } from "../cli/kvtest.js";
+import { type CommandResult, freshDir, listProcesses } from "../cli/kvtest.js";
 import { kvtestAsUser } from "../cli/ordinary-user.js";
+import { askKvtest, askKvtestAsUser } from "../cli/resident.js";
 
 export const runDatabase = (seed: number, ...flags: readonly string[]) =>
-  runWith((args) => kvtest(args), seed, flags);
+  runWith((args) => askKvtest(args), seed, flags);
 
 /** The same as an ordinary user with an ordinary PATH. */
 export const runDatabaseAsUser = (seed: number, ...flags: readonly string[]) =>
-  runWith(kvtestAsUser, seed, flags);
+  runWith(askKvtestAsUser, seed, flags);
 
 /** The same on a system that forbids user namespaces. */
 export const runDatabaseWithoutNamespaces = (seed: number, ...flags: readonly string[]) =>
   runWith((args, dir) => kvtestAsUser(args, dir, { deniesNamespaces: true }), seed, flags);
 
 async function runWith(
-  run: (args: readonly string[], dir: string) => RunningCommand,
+  run: (args: readonly string[], dir: string) => PromiseLike<CommandResult>,
   seed: number,
   flags: readonly string[],
 ) {

@@ -4,7 +4,8 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { stringify } from "yaml";
-import { freshDir, kvtest } from "../cli/kvtest.js";
+import { freshDir } from "../cli/kvtest.js";
+import { askKvtest } from "../cli/resident.js";
 import { hideNumbers, linesWith } from "../support/wording.js";
 
 const RUN = [
@@ -35,7 +36,7 @@ function createScript(script: string, more: object = {}): string {
 test("a node that is not ready is explained with its output and its ports", async () => {
   const script =
     'require("net").createServer().listen(Number(process.argv[1]) + 1, () => console.log("serving"))';
-  const { exitCode, stderr } = await kvtest(RUN, createScript(script, { readyWithin: "5s" }));
+  const { exitCode, stderr } = await askKvtest(RUN, createScript(script, { readyWithin: "5s" }));
   const [, actual, expected] =
     /last output:\n +serving\n +it listens on port (\d+), and kvtest connects to port (\d+)/.exec(
       stderr,
@@ -53,7 +54,7 @@ test("a node that crashes once in the smoke test fails the run", async () => {
       if (request.url.endsWith("Pu") && !fs.existsSync("crashed")) { fs.writeFileSync("crashed", ""); process.exit(3); }
       response.end(request.method === "PUT" ? (data[request.url] = body) : data[request.url]);
     }).listen(process.argv[1])`;
-  const { exitCode, stdout } = await kvtest(RUN, createScript(script));
+  const { exitCode, stdout } = await askKvtest(RUN, createScript(script));
   expect([exitCode, stdout]).toEqual([
     1,
     expect.stringContaining("n1 exits by itself (exit code 3)"),

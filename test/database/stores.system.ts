@@ -7,7 +7,8 @@ import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { freshDir, isDecided, repeatUntil } from "../cli/kvtest.js";
-import { HAS_NAMESPACES, kvtestAsUser } from "../cli/ordinary-user.js";
+import { HAS_NAMESPACES } from "../cli/ordinary-user.js";
+import { askKvtestAsUser } from "../cli/resident.js";
 
 /** `edit`: changes the text of the definition. */
 function runStore(name: string, args: readonly string[], edit = (text: string) => text) {
@@ -18,7 +19,7 @@ function runStore(name: string, args: readonly string[], edit = (text: string) =
   const run = ["run", "--db", "db.yaml", ...load, ...args];
   return repeatUntil(
     isDecided,
-    async (seed) => kvtestAsUser([...run, "--seed", String(seed)], dir),
+    async (seed) => askKvtestAsUser([...run, "--seed", String(seed)], dir),
     1,
   );
 }

@@ -5,7 +5,8 @@ import { join } from "node:path";
 import { execa } from "execa";
 import { expect, test } from "vitest";
 import { EDGE_CASE_NAMES } from "../../checker/edge-cases.js";
-import { freshDir, isDecided, kvtest, repeatUntil, repoRoot } from "../cli/kvtest.js";
+import { freshDir, isDecided, repeatUntil, repoRoot } from "../cli/kvtest.js";
+import { askKvtest } from "../cli/resident.js";
 
 test.each([
   ["python3 client.py {host} {port}", "true"],
@@ -16,7 +17,7 @@ test.each([
   cpSync(join(repoRoot, "src/docs/examples/store"), dir, { recursive: true });
   await execa("sh", ["-c", build], { cwd: dir });
   const start = "node store.mjs {host} {port} {data} {name}";
-  const init = await kvtest(["init", "--nodes", "1", "--start", start, "--client", client], dir);
+  const init = await askKvtest(["init", "--nodes", "1", "--start", start, "--client", client], dir);
   expect(init.exitCode, init.stderr).toBe(0);
 
   const crash = [
@@ -28,7 +29,7 @@ test.each([
     "--faults",
     "at 0.5s kill n1 for 0.5s",
   ];
-  const correct = await repeatUntil(isDecided, async () => kvtest(crash, dir), 1);
+  const correct = await repeatUntil(isDecided, async () => askKvtest(crash, dir), 1);
   expect(correct.exitCode, correct.stdout + correct.stderr).toBe(0);
   expect(read("runs/latest/history.jsonl")).toContain(JSON.stringify(EDGE_CASE_NAMES));
 
@@ -36,6 +37,6 @@ test.each([
     join(dir, "store.mjs"),
     read("store.mjs").replace("entry.value", "$&.slice(0, 255)"),
   );
-  const { stdout } = await kvtest(["run", "--operations", "20"], dir);
+  const { stdout } = await askKvtest(["run", "--operations", "20"], dir);
   expect(stdout).toMatch(/^INVALID .* data came back changed/);
 });

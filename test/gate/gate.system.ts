@@ -14,12 +14,16 @@ import { findFreePorts } from "../../src/cluster/free-ports.js";
 import type { TestResult } from "../../src/gate/test-result.js";
 import type { SearchRecord } from "../../src/record/records.js";
 import { kvtest, listProcesses, repoRoot, until } from "../cli/kvtest.js";
+import { askKvtest } from "../cli/resident.js";
 import { createQuirkyProject, project } from "../cli/suite-project.js";
 
 const RAFT = "run: { mode: raft, nodes: 3, trials: [takeovers, quick, usual] }";
 
 async function runSuite(dir: string, ...args: readonly string[]) {
-  const { exitCode, stdout, stderr } = await kvtest(["ci", "--json", "--seed", "1", ...args], dir);
+  const { exitCode, stdout, stderr } = await askKvtest(
+    ["ci", "--json", "--seed", "1", ...args],
+    dir,
+  );
   const { results, page } = JSON.parse(stdout) as { results: TestResult[]; page: string };
   const attempt = results[0]!.attempts[0]!;
   const records = readFileSync(join(dir, page, "../results.jsonl"), "utf8")
@@ -47,7 +51,7 @@ test("two clusters share the mixes, measure nothing before them, and leave one f
   );
   expect(existsSync(join(dir, attempt.dir!, "report.html"))).toBe(true);
   expect(readdirSync(join(dir, "runs")).filter((name) => /^\d/.test(name))).toHaveLength(1);
-  expect((await kvtest(["report", "--list"], dir)).stdout).toMatch(/^valid +[\d-]+-suite .*$/);
+  expect((await askKvtest(["report", "--list"], dir)).stdout).toMatch(/^valid +[\d-]+-suite .*$/);
 });
 
 test("a primary that acknowledges alone is caught, although no other walk outlasts its takeover", async () => {
@@ -152,7 +156,7 @@ test.each([
 
 test("a store that crashes in every cluster is not accused, because its definition may be wrong", async () => {
   const dir = createQuirkyProject("never-starts", SHORT_GATE);
-  const { exitCode, stdout } = await kvtest(["ci", "--for", "0", "--jobs", "2"], dir);
+  const { exitCode, stdout } = await askKvtest(["ci", "--for", "0", "--jobs", "2"], dir);
   expect([exitCode, stdout]).toEqual([2, expect.stringContaining("ended before it was ready")]);
 });
 
@@ -205,7 +209,7 @@ retries: 0
 run: { nodes: 3, rate: 50, trials: ${trials} }`);
     copyFileSync(join(repoRoot, "src/docs/examples/store/store.mjs"), join(dir, "store.mjs"));
 
-    const { exitCode, stdout, stderr } = await kvtest(["ci", "--verbose", "--for", "0"], dir);
+    const { exitCode, stdout, stderr } = await askKvtest(["ci", "--verbose", "--for", "0"], dir);
 
     expect([exitCode, stdout], stderr).toEqual([code, expect.stringMatching(says)]);
   },

@@ -3,7 +3,8 @@
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { freshDir, kvtest } from "../cli/kvtest.js";
+import { freshDir } from "../cli/kvtest.js";
+import { askKvtest } from "../cli/resident.js";
 
 const STORE = join(import.meta.dirname, "planted-store.mjs");
 
@@ -25,7 +26,7 @@ run: { nodes: 1, rate: 100, trials: [usual, busy] }
 known: [${known}]
 `,
   );
-  return { dir, ...(await kvtest(["ci", "--seed", "1", ...flags], dir)) };
+  return { dir, ...(await askKvtest(["ci", "--seed", "1", ...flags], dir)) };
 }
 
 const FORGETS = "{ defect: lost-writes, trigger: restart, note: no log }";
@@ -46,7 +47,7 @@ test("a known defect fails no gate, and the terminal, JUnit and a merge show it"
   expect(readFileSync(join(dir, "j.xml"), "utf8")).toMatch(
     /known lost-writes with a restart"><skipped/,
   );
-  expect(await kvtest(["ci", "--merge", "runs"], dir)).toMatchObject({
+  expect(await askKvtest(["ci", "--merge", "runs"], dir)).toMatchObject({
     exitCode: 0,
     stdout: expect.stringContaining("no new defect, 1 known one"),
   });
@@ -54,7 +55,7 @@ test("a known defect fails no gate, and the terminal, JUnit and a merge show it"
 
 test("one command keeps the walk of a known defect, which then fails at once if the defect is not accepted", async () => {
   const { dir, stdout } = await gate("forgets", FORGETS);
-  const kept = await kvtest(/keep it +npx kvtest (.*)/.exec(stdout)![1]!.split(" "), dir);
+  const kept = await askKvtest(/keep it +npx kvtest (.*)/.exec(stdout)![1]!.split(" "), dir);
   expect(kept.stdout, kept.stderr).toMatch(/^wrote kvtest-walks\/lost-writes-\w+\.json/);
 
   const first = ["--for", "0", "--jobs", "1", "--fail-fast"];

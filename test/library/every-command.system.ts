@@ -8,7 +8,8 @@ import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { runTest, type Test } from "../../src/index.js";
 import "../../src/vitest.js";
-import { freshDir, kvtest, repoRoot } from "../cli/kvtest.js";
+import { freshDir, repoRoot } from "../cli/kvtest.js";
+import { askKvtest } from "../cli/resident.js";
 
 /** Acknowledges writes, and keeps only the first one of each key. */
 const FORGETFUL_STORE = `
@@ -56,7 +57,7 @@ describe.each(Object.entries(TESTS))("%s", (_, value) => {
   const dir = freshDir();
   writeFileSync(join(dir, "test.mjs"), `export default ${JSON.stringify(value)};`);
   async function expectExit(line: string, code: number): Promise<void> {
-    const { exitCode, stdout, stderr } = await kvtest(line.split(" "), dir);
+    const { exitCode, stdout, stderr } = await askKvtest(line.split(" "), dir);
     expect(exitCode, stdout + stderr).toBe(code);
   }
 

@@ -3,14 +3,8 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { RunVerdict } from "../../checker/judge.js";
-import {
-  freshDir,
-  isInvalid,
-  kvtest,
-  listProcesses,
-  repeatUntil,
-  repoRoot,
-} from "../cli/kvtest.js";
+import { freshDir, isInvalid, listProcesses, repeatUntil, repoRoot } from "../cli/kvtest.js";
+import { askKvtest } from "../cli/resident.js";
 
 const out = freshDir();
 
@@ -26,7 +20,13 @@ async function run(file: string, options: string, seed: number, args: readonly s
     out,
     "--json",
   ];
-  const { exitCode, stdout, stderr } = await kvtest(["maelstrom", "test", ...flags, "--", ...args]);
+  const { exitCode, stdout, stderr } = await askKvtest([
+    "maelstrom",
+    "test",
+    ...flags,
+    "--",
+    ...args,
+  ]);
   const verdict =
     exitCode === 0 || exitCode === 1
       ? (JSON.parse(stdout) as RunVerdict & { readonly dir: string })

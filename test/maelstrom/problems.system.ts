@@ -3,7 +3,8 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { freshDir, kvtest } from "../cli/kvtest.js";
+import { freshDir } from "../cli/kvtest.js";
+import { askKvtest } from "../cli/resident.js";
 import { hideFolders, hideNumbers, linesWith } from "../support/wording.js";
 
 /**
@@ -40,7 +41,12 @@ require("readline").createInterface({ input: process.stdin }).on("line", (line) 
     ...flags.split(" "),
   ];
   const startMs = performance.now();
-  const { exitCode, stderr, stdout } = await kvtest(["maelstrom", "test", ...options, "--quiet"]);
+  const { exitCode, stderr, stdout } = await askKvtest([
+    "maelstrom",
+    "test",
+    ...options,
+    "--quiet",
+  ]);
   return { exitCode, stderr, stdout, tookMs: performance.now() - startMs };
 }
 

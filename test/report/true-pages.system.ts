@@ -9,7 +9,7 @@ import type { History } from "../../checker/history/operation.js";
 import { updateIndex } from "../../src/directory/update-index.js";
 import { inspectRun, runTest } from "../../src/library/run.js";
 import { type ReportInput, renderReport } from "../../src/report/report.js";
-import { kvtest } from "../cli/kvtest.js";
+import { askKvtest } from "../cli/resident.js";
 import { type Browser, findFaults, hasNoBrowser, openBrowser } from "./browser.js";
 import { begin, end, read, recordRun, WALK, write } from "./failed-walk.js";
 
@@ -296,7 +296,7 @@ describe.skipIf(hasNoBrowser)("the pages", { concurrent: false }, () => {
       "--simulate --seed 1 --mode quorum --nodes 3 --read-quorum 1,2 --write-quorum 1,2 --nemesis none --time-limit 1 --for 3s".split(
         " ",
       );
-    const { stdout } = await kvtest(["sweep", ...flags, "--out", out]);
+    const { stdout } = await askKvtest(["sweep", ...flags, "--out", out]);
     const file = /\S+sweep\.html/.exec(stdout)![0];
     await open(file);
 

@@ -128,7 +128,7 @@ describe.concurrent("without a dump, and although later writes use the same slot
 });
 
 test.concurrent("a node may take the time to recover for a restart, even if its first start must be quicker", async () => {
-  const trial = "run: { trials: n2 down, recovery-timeout: 2m }";
+  const trial = "run: { trials: n2 down, rate: 30, recovery-timeout: 2m }";
   const { exitCode, output } = await runTest(
     trial,
     { DEFECT: "restarts-slowly" },

@@ -2,8 +2,8 @@
 
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
-import { execa } from "execa";
-import { freshDir, kvtest, program, repoRoot } from "../cli/kvtest.js";
+import { freshDir, repoRoot } from "../cli/kvtest.js";
+import { askKvtest } from "../cli/resident.js";
 
 const [CALM, PARTITIONS, KILLS, POWER] = ["no fault", "n3 isolated", "n2 down", "busy"];
 
@@ -70,7 +70,7 @@ async function createSuite(): Promise<string> {
   const dir = copyStore();
   const start = "./my-store --name {name} --port {port} --data {data} --peers {peers}";
   const requests = ["--write", "curl -X PUT localhost/kv/a -d 1", "--read", "curl localhost/kv/a"];
-  const { exitCode, stderr } = await kvtest(["init", "--start", start, ...requests], dir);
+  const { exitCode, stderr } = await askKvtest(["init", "--start", start, ...requests], dir);
   if (exitCode !== 0) throw new Error(stderr);
   return join(dir, "kvtest.config.yaml");
 }
@@ -83,17 +83,14 @@ export async function createProject(): Promise<string> {
 }
 
 /** `env`: for the store. */
-export const runInProject = (
+export async function runInProject(
   dir: string,
   args: readonly string[],
   env: { readonly [name: string]: string } = {},
-) =>
-  execa(process.execPath, [program, ...args], { cwd: dir, env, reject: false, all: true }).then(
-    ({ exitCode, all }) => ({
-      exitCode,
-      output: all.replaceAll(/\s+/g, " "),
-    }),
-  );
+) {
+  const { exitCode, stdout, stderr } = await askKvtest(args, dir, env);
+  return { exitCode, output: `${stderr} ${stdout}`.replaceAll(/\s+/g, " ") };
+}
 
 export async function testDefect(defect: string, seed: number): ReturnType<typeof runInProject> {
   const args = [
@@ -110,9 +107,8 @@ export async function testDefect(defect: string, seed: number): ReturnType<typeo
   ];
   // No defect ends by itself, so the tests need not wait as long as a user would.
   const file = join(await createProject(), "kvtest.config.yaml");
-  writeFileSync(
-    file,
-    readFileSync(file, "utf8").replace("\nrun: { ", "\nrun: { recovery-timeout: 12s, "),
-  );
+  const text = readFileSync(file, "utf8").replace("\nrun: { ", "\nrun: { recovery-timeout: 12s, ");
+  // The load goes on for the whole wait.
+  writeFileSync(file, defect === "hangs-at-restart" ? text.replace("rate: 200", "rate: 30") : text);
   return runInProject(dirname(file), args, { DEFECT: defect });
 }

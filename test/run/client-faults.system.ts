@@ -4,7 +4,8 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { OpEvent } from "../../checker/history/event.js";
-import { freshDir, kvtest, listProcesses } from "../cli/kvtest.js";
+import { freshDir, listProcesses } from "../cli/kvtest.js";
+import { askKvtest } from "../cli/resident.js";
 
 const SERVER = `
 const data = new Map();
@@ -41,7 +42,7 @@ test.each([[[]], [["--network", "proxies"]]])(
     })) {
       writeFileSync(join(dir, name), text);
     }
-    const { exitCode, stdout, stderr } = await kvtest(
+    const { exitCode, stdout, stderr } = await askKvtest(
       ["run", "--db", "db.yaml", "--faults", FAULTS, ...flags],
       dir,
     );

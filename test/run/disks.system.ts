@@ -4,7 +4,7 @@ import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { freshDir } from "../cli/kvtest.js";
-import { kvtestAsUser } from "../cli/ordinary-user.js";
+import { askKvtestAsUser } from "../cli/resident.js";
 
 function copyStore(): string {
   const dir = freshDir();
@@ -26,7 +26,7 @@ function walk(steps: readonly string[], bug = "", recoveryTimeout = "3s") {
   const run = { nodes: 1, rate: 100, timeout: "1s", ...(bug !== "" && { recoveryTimeout }) };
   writeFileSync(join(dir, "kvtest.config.yaml"), JSON.stringify({ database, run }));
   const faults = ["walk with waits of 1500ms", ...steps].join("\n");
-  return kvtestAsUser(["run", "--quiet", "--faults", faults], dir);
+  return askKvtestAsUser(["run", "--quiet", "--faults", faults], dir);
 }
 
 const POWER_FAILURE = "n1 up, power failure n1, until write at n1";
@@ -74,7 +74,7 @@ test("init writes the commands of operators that work, and leaves the others as 
     transfer: "curl -X POST localhost/lead/{name}",
   };
   const args = Object.entries(flags).map(([name, value]) => `--${name}=${value}`);
-  const { exitCode, stdout } = await kvtestAsUser(["init", "--no-workflow", ...args], dir);
+  const { exitCode, stdout } = await askKvtestAsUser(["init", "--no-workflow", ...args], dir);
 
   expect(exitCode, stdout).toBe(2);
   expect(stdout).toMatch(/transfer: left as a comment.*404/);

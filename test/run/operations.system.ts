@@ -6,12 +6,13 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import { dropProgress, freshDir, isInvalid, repeatUntil } from "../cli/kvtest.js";
 import { kvtestAsUser } from "../cli/ordinary-user.js";
+import { askKvtestAsUser } from "../cli/resident.js";
 
 const ACTIONS = { actions: { compact: { path: "/compact" } } };
 const PREVIOUS = { previous: { start: { env: { VERSION: "1" } } }, writesUntilSnapshot: 100 };
 const GATE = ["ci", "--quiet", "--fail-fast", "--jobs", "1"];
 
-function runGate(fields: object, run: object, bug = "", command = GATE) {
+function createProject(fields: object, run: object, bug = ""): string {
   const dir = freshDir();
   copyFileSync(join(import.meta.dirname, "operated-store.mjs"), join(dir, "store.mjs"));
   const args = ["store.mjs", "{host}", "{port}", "{data}", "{name}", "{n1.host}:{n1.port}"];
@@ -25,8 +26,11 @@ function runGate(fields: object, run: object, bug = "", command = GATE) {
   };
   const suite = { database, run: { nodes: 2, rate: 100, timeout: "2s", ...run } };
   writeFileSync(join(dir, "kvtest.config.yaml"), JSON.stringify(suite));
-  return kvtestAsUser(command, dir);
+  return dir;
 }
+
+const runGate = (fields: object, run: object, bug = "", command = GATE) =>
+  askKvtestAsUser(command, createProject(fields, run, bug));
 
 test.each([
   ["compact", ["compacts-to-nothing"], ACTIONS],
@@ -143,7 +147,8 @@ test("the programs of an action end when kvtest is killed", async () => {
       .split("\n")
       .includes(program);
 
-  const gate = runGate({ actions: { hang: `${program} | cat` } }, { trials: "hang" });
+  const dir = createProject({ actions: { hang: `${program} | cat` } }, { trials: "hang" });
+  const gate = kvtestAsUser(GATE, dir);
   await expect.poll(isRunning, { timeout: 60_000 }).toBe(true);
   gate.kill("SIGKILL");
   await expect.poll(isRunning, { timeout: 60_000 }).toBe(false);

@@ -4,8 +4,9 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { hasFailedOver, listOutages } from "../../checker/run/outages.js";
-import { freshDir, kvtest, repoRoot } from "../cli/kvtest.js";
+import { freshDir, repoRoot } from "../cli/kvtest.js";
 import { HAS_NAMESPACES } from "../cli/ordinary-user.js";
+import { askKvtest } from "../cli/resident.js";
 import { readRecordedHistory } from "../directory/recorded-history.js";
 
 test.runIf(HAS_NAMESPACES)(
@@ -13,7 +14,7 @@ test.runIf(HAS_NAMESPACES)(
   async () => {
     const example = join(repoRoot, "src/docs/examples/redis-cluster");
     const args = ["run", "--nemesis", "partition", "--time-limit", "1", "--json"];
-    const { exitCode, stdout, stderr } = await kvtest([...args, "--out", freshDir()], example);
+    const { exitCode, stdout, stderr } = await askKvtest([...args, "--out", freshDir()], example);
     expect(exitCode, stdout + stderr).toBe(1);
 
     const { dir, lostWrites } = JSON.parse(stdout);

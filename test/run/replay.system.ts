@@ -2,7 +2,8 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { Instruction, Trial } from "../../src/core/trial.js";
-import { freshDir, kvtest, listProcesses } from "../cli/kvtest.js";
+import { freshDir, listProcesses } from "../cli/kvtest.js";
+import { askKvtest } from "../cli/resident.js";
 
 interface FaultLine {
   readonly fault: string;
@@ -25,7 +26,7 @@ const planIn = (dir: string): readonly Instruction[] =>
 const CALM = "--nodes 3 --rate 50 --concurrency 4 --set fsync=off --allow-untested".split(" ");
 
 const run = async (out: string, ...flags: readonly string[]): Promise<string> => {
-  const ended = await kvtest(["run", ...CALM, "--out", out, "--json", ...flags]);
+  const ended = await askKvtest(["run", ...CALM, "--out", out, "--json", ...flags]);
   expect(ended.exitCode, ended.stderr).toBe(0);
   return (JSON.parse(ended.stdout) as { dir: string }).dir;
 };

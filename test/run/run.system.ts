@@ -14,6 +14,7 @@ import {
   repeatUntil,
   until,
 } from "../cli/kvtest.js";
+import { askKvtest } from "../cli/resident.js";
 
 const jsonOf = (stdout: string) => JSON.parse(stdout) as RunVerdict & { dir: string; seed: number };
 const verdictOf = (verdict: RunVerdict, checker: string) =>
@@ -25,7 +26,7 @@ test("stale reads from followers are detected, explained and quantified", async 
   const flags = ["run", ...late, "--nodes", "3", "--time-limit", "2"];
   const run = await repeatUntil(
     isInvalid,
-    async (seed) => kvtest([...flags, "--seed", String(seed), "--out", out, "--json"]),
+    async (seed) => askKvtest([...flags, "--seed", String(seed), "--out", out, "--json"]),
     5,
   );
   const verdict = jsonOf(run.stdout);
@@ -57,7 +58,7 @@ test("with quorums of one among five replicas, a violation is found", async () =
   const flags = ["run", ...weak, ...faults, "--time-limit", "2", "--out", out, "--json"];
   const run = await repeatUntil(
     isInvalid,
-    async (seed) => kvtest([...flags, "--seed", String(seed)]),
+    async (seed) => askKvtest([...flags, "--seed", String(seed)]),
     2,
   );
   expect([run.exitCode, jsonOf(run.stdout).status], run.stderr).toEqual([1, "invalid"]);

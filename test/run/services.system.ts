@@ -17,7 +17,8 @@ import {
   type Test,
   workloads,
 } from "../../src/index.js";
-import { freshDir, kvtest } from "../cli/kvtest.js";
+import { freshDir } from "../cli/kvtest.js";
+import { askKvtest } from "../cli/resident.js";
 
 /** A node must accept connections to count as running. */
 const listener = createServer((socket) => socket.destroy());
@@ -127,7 +128,7 @@ test("watch: a violation that is not promised is no pass, and kvtest check shows
     promises: { watch: false },
   });
   expect(summary).toMatch(/^unknown: .*promises nothing.*Observed: watch/);
-  const { exitCode, stdout } = await kvtest(["check", dir, "--expect", "watch"], dir);
+  const { exitCode, stdout } = await askKvtest(["check", dir, "--expect", "watch"], dir);
   expect([exitCode, stdout]).toEqual([
     1,
     expect.stringMatching(/Subscriber \d on n\d received .* twice/),
@@ -201,7 +202,7 @@ test("lock: a service that ignores releases is caught", async () => {
 
 test("lock: the summary of a pass has the grants and refusals", async () => {
   const { dir } = await run(createLockService(null), LOCK);
-  const { stdout } = await kvtest(["check", dir], dir);
+  const { stdout } = await askKvtest(["check", dir], dir);
   expect(stdout).toMatch(
     /lock +yes +each lock had one holder[^]*\(\d+\s+grants,\s+\d+\s+refusals\)/,
   );

@@ -5,10 +5,12 @@
 
 import { symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { execa } from "execa";
 import { expect, test } from "vitest";
 import { explainNoDiskFaults } from "../../nemesis/host/faulty-disk.js";
-import { freshDir } from "../cli/kvtest.js";
-import { HAS_NAMESPACES, kvtestAsUser } from "../cli/ordinary-user.js";
+import { freshDir, program } from "../cli/kvtest.js";
+import { HAS_NAMESPACES } from "../cli/ordinary-user.js";
+import { askKvtestAsUser } from "../cli/resident.js";
 import { runInProject } from "./broken-stores.js";
 
 const canRun = HAS_NAMESPACES && (explainNoDiskFaults() === null || process.env["CI"] === "true");
@@ -55,7 +57,7 @@ const FAULTS = [
 test.runIf(canRun)(
   "a store that acknowledges before it writes loses a write, without root",
   async () => {
-    const { exitCode, stdout, stderr } = await kvtestAsUser(
+    const { exitCode, stdout, stderr } = await askKvtestAsUser(
       [...RUN, ...FAULTS],
       defineStore("early"),
     );
@@ -65,7 +67,10 @@ test.runIf(canRun)(
 );
 
 test.runIf(canRun)("a store that writes first passes, with evidence of both faults", async () => {
-  const { exitCode, stdout, stderr } = await kvtestAsUser([...RUN, ...FAULTS], defineStore("late"));
+  const { exitCode, stdout, stderr } = await askKvtestAsUser(
+    [...RUN, ...FAULTS],
+    defineStore("late"),
+  );
   expect(exitCode, stdout + stderr).toBe(0);
   expect(stderr).toMatch(/disk ends: n1 had [1-9]\d* disk calls delayed/);
   expect(stderr).toContain("SIGKILL n1; right after an acknowledged write");
@@ -102,7 +107,7 @@ test.runIf(canRun).each([
     );
 
     const flags = ["--set", "workload.ops-per-key=1", "--faults", "faults.json"];
-    const { exitCode, stdout, stderr } = await kvtestAsUser([...RUN, ...flags], dir);
+    const { exitCode, stdout, stderr } = await askKvtestAsUser([...RUN, ...flags], dir);
     expect(exitCode, stdout + stderr).toBe(code);
     expect(stderr).toMatch(/disk ends: n1 had [1-9]\d* disk calls delayed/);
     expect(stdout).toMatch(code === 0 ? /lost writes +none/ : /lost writes +[1-9]/);
@@ -112,15 +117,11 @@ test.runIf(canRun).each([
 test.runIf(canRun)("without strace, a slow disk is refused before anything starts", async () => {
   const dir = defineStore("late");
   symlinkSync("/bin/sh", join(dir, "sh"));
-  const { exitCode, output } = await runInProject(
-    dir,
-    [...RUN, "--network", "proxies", "--nemesis", "disk", "--quiet"],
-    {
-      PATH: dir,
-    },
-  );
-  expect(exitCode, output).toBe(254);
-  expect(output.split(";")[0]).toMatchInlineSnapshot(
+  const args = [program, ...RUN, "--network", "proxies", "--nemesis", "disk", "--quiet"];
+  const options = { cwd: dir, env: { PATH: dir }, reject: false };
+  const { exitCode, stderr } = await execa(process.execPath, args, options);
+  expect(exitCode, stderr).toBe(254);
+  expect(stderr.replaceAll(/\s+/g, " ").split(";")[0]).toMatchInlineSnapshot(
     `"kvtest: invalid options: disk: no way to inject disk faults into a node (disk faults require strace, which is not installed)"`,
   );
 });

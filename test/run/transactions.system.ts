@@ -8,11 +8,11 @@ import {
   freshDir,
   isDecided,
   isInvalid,
-  kvtest,
   kvtestHere,
   listProcesses,
   repeatUntil,
 } from "../cli/kvtest.js";
+import { askKvtest } from "../cli/resident.js";
 
 interface FinishedRun {
   readonly exitCode: number | undefined;
@@ -28,7 +28,7 @@ async function runUntil(
   const common = ["run", "--nodes", "3", ...flags, "--out", out, "--json"];
   const run = await repeatUntil(
     wanted,
-    async (seed) => kvtest([...common, "--seed", String(seed)]),
+    async (seed) => askKvtest([...common, "--seed", String(seed)]),
     4,
   );
   expect(listProcesses(out)).toEqual([]);

@@ -3,7 +3,8 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { freshDir, kvtest, listProcesses } from "../cli/kvtest.js";
+import { freshDir, listProcesses } from "../cli/kvtest.js";
+import { askKvtest } from "../cli/resident.js";
 
 const INVALID_RUN = [
   "run",
@@ -21,7 +22,7 @@ const INVALID_RUN = [
 
 test("--fail-fast ends at the first violation, reverts the faults, and still checks everything", async () => {
   const out = freshDir();
-  const run = await kvtest([...INVALID_RUN, "--time-limit", "40", "--fail-fast", "--out", out]);
+  const run = await askKvtest([...INVALID_RUN, "--time-limit", "40", "--fail-fast", "--out", out]);
   expect(run.exitCode, run.stderr).toBe(1);
   expect(run.stdout).toMatch(/^INVALID {2}[^]* linearizable no /);
   const lines = readFileSync(join(out, "latest", "history.jsonl"), "utf8")

@@ -14,14 +14,15 @@ import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { describe, expect, onTestFinished, test } from "vitest";
 import { freshDir } from "../cli/kvtest.js";
-import { HAS_NAMESPACES, kvtestAsUser } from "../cli/ordinary-user.js";
+import { HAS_NAMESPACES } from "../cli/ordinary-user.js";
+import { askKvtestAsUser } from "../cli/resident.js";
 
 const CURL = ["--write", "curl -X PUT localhost/foo -d bar", "--read", "curl localhost/foo"];
 
 async function init(variables: string, flags: readonly string[] = CURL, dir = freshDir()) {
   copyFileSync(join(import.meta.dirname, "habits.mjs"), join(dir, "store.mjs"));
   const start = `${variables} node store.mjs {name} {port} {n1.host}:{n1.port}`;
-  const { exitCode, stdout, stderr } = await kvtestAsUser(
+  const { exitCode, stdout, stderr } = await askKvtestAsUser(
     ["init", "--set", "failover=never", "--start", start, ...flags],
     dir,
   );
@@ -40,7 +41,7 @@ async function expectPass({
   output,
 }: Awaited<ReturnType<typeof init>>): Promise<void> {
   expect(exitCode, output).toBe(0);
-  const run = await kvtestAsUser(
+  const run = await askKvtestAsUser(
     ["run", "--operations", "20", "--concurrency", "6", "--timeout", "10s"],
     dir,
   );

@@ -34,7 +34,8 @@ import { loadTls } from "../../src/database/tls.js";
 import { readCommands } from "../../src/setup/init/commands.js";
 import type { Pasted } from "../../src/setup/init/curl.js";
 import { learnReplies } from "../../src/setup/init/learn.js";
-import { freshDir, isDecided, kvtest, repeatUntil, repoRoot } from "../cli/kvtest.js";
+import { freshDir, isDecided, repeatUntil, repoRoot } from "../cli/kvtest.js";
+import { askKvtest } from "../cli/resident.js";
 import { createCertificates } from "../database/certificates.js";
 import { serve } from "../database/http-store.js";
 
@@ -504,12 +505,12 @@ describe.each([
 });
 
 async function initAndRun(dir: string, flags: readonly string[]) {
-  const init = await kvtest(["init", "--set", "failover=never", "--no-workflow", ...flags], dir);
+  const init = await askKvtest(["init", "--set", "failover=never", "--no-workflow", ...flags], dir);
   expect(init.exitCode, init.stderr).toBe(0);
   const short = ["run", "--time-limit", "2", "--rate", "100", "--seed"];
   const run = await repeatUntil(
     isDecided,
-    async (seed) => kvtest([...short, String(seed)], dir),
+    async (seed) => askKvtest([...short, String(seed)], dir),
     1,
   );
   expect(run.exitCode, run.stdout + run.stderr).toBe(0);
