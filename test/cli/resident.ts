@@ -3,7 +3,7 @@
  * run is the time that Node.js takes to load and compile kvtest, and a resident spends that only once.
  *
  * Use this for claims about verdicts and their text. A claim about the process needs `kvtest`: about
- * signals, the terminal, the progress, notes on the machine, or what is left behind. So does one about
+ * signals, the terminal, the progress, notes on the machine, or what its end cleans up. So does one about
  * secrets, which a process remembers.
  */
 
@@ -57,7 +57,10 @@ function startResident({ listPrefix }: Pool): ChildProcess {
   return spawn(command!, words, { stdio: ["ignore", "ignore", "inherit", "ipc"] });
 }
 
-/** These commands would move into a private network by starting a process. Searches need one for each worker. */
+/**
+ * These commands would start a process to get a private network. The others stay outside: a search
+ * gives each worker a network of its own, and `--network` asks for another kind.
+ */
 const needsPrivateNetwork = (args: readonly string[]): boolean =>
   ["run", "init", "maelstrom"].includes(args[0]!) &&
   !args.some((word) => word === "--like" || word === "--network");
