@@ -18,6 +18,7 @@ export const freshDir = (): string => mkdtempSync(`${process.env["FOLDER_OF_TEST
 
 export type { CommandResult };
 
+/** The part of execa's type that tests use. The whole cannot be emitted in a declaration file. */
 export interface RunningCommand extends PromiseLike<CommandResult> {
   kill(signal: NodeJS.Signals): boolean;
   readonly stdin: NodeJS.WritableStream;
@@ -27,15 +28,13 @@ export interface RunningCommand extends PromiseLike<CommandResult> {
 
 /** Never rejects. `input` is written to standard input. */
 export const kvtest = (args: readonly string[], cwd = repoRoot, input?: string): RunningCommand =>
-  // execa's own type cannot be emitted in a declaration file; `RunningCommand` is the part of it
-  // that tests use.
   execa(process.execPath, [program, ...args], {
     reject: false,
     // A busy machine may need more than five seconds to end a run in order.
     forceKillAfterDelay: false,
     cwd,
     ...(input === undefined ? {} : { input }),
-  }) as unknown as RunningCommand;
+  });
 
 /** Removes the lines of progress, which any command prints if the machine is slow enough. */
 export const dropProgress = (stderr: string): string =>

@@ -134,7 +134,7 @@ export async function startSshHosts(count: number): Promise<SshHosts> {
   const enter = [`--target=${pid}`, "--mount", "--net", "--pid", `--wd=${repoRoot}`, "--"];
   // As in `kvtest`, whose type this is.
   const run: SshHosts["run"] = (...command) =>
-    execa("nsenter", [...enter, ...command], { reject: false }) as unknown as RunningCommand;
+    execa("nsenter", [...enter, ...command], { reject: false });
   return {
     names: Array.from({ length: count }, (_, i) => `db-${i + 1}`),
     via: "ssh -F /run/lab/ssh_config {}",
