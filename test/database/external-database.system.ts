@@ -9,6 +9,7 @@ import {
   freshDir,
   isDecided,
   isInvalid,
+  kvtest,
   kvtestHere,
   listProcesses,
   repeatUntil,
@@ -34,7 +35,8 @@ const run = async (
   dir: string,
   ...args: readonly string[]
 ): Promise<Result & { readonly exitCode: number }> => {
-  const { exitCode, stdout, stderr } = await askKvtest(
+  // A run in a resident misses the lost updates more often.
+  const { exitCode, stdout, stderr } = await kvtest(
     ["run", "--db", "ledger.ts", ...args, ...SHORT, "--json"],
     dir,
   );
