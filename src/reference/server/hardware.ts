@@ -58,7 +58,8 @@ export function watchHardwareFile(file: string): void {
 
 function readText(file: string): string {
   try {
-    return fs.readFileSync(file, "utf8");
+    // The file is mostly missing, and an exception costs several times as much as this look.
+    return fs.existsSync(file) ? fs.readFileSync(file, "utf8") : "";
   } catch {
     return "";
   }
