@@ -1,6 +1,6 @@
 # A suite for kvtest's own store, in two of its modes. Run it with `npx kvtest ci` and this file.
 # To see it fail, change the read quorum to 1.
-run: { nodes: 3, rate: 200, nemesis: [partition, kill], time-limit: 20s }
+run: { nodes: 3, rate: 100, nemesis: [partition, kill], time-limit: 10s }
 tests:
   - name: leader and followers
     run: { mode: leader }

@@ -3,8 +3,8 @@
 // They answer reads from their own copy, unless READS=primary.
 
 import { appendFileSync, readFileSync } from "node:fs";
-import { createServer } from "node:http";
-import { text } from "node:stream/consumers";
+import { createServer, request as httpRequest } from "node:http";
+import { json, text } from "node:stream/consumers";
 import { setTimeout as sleep } from "node:timers/promises";
 
 const [host, port, directory, name, primary] = process.argv.slice(2);
@@ -18,14 +18,17 @@ function apply(entry) {
   values.set(entry.path, entry.value);
 }
 
-const askPrimary = (path, request) =>
-  fetch(`http://${primary}${path}`, { ...request, signal: AbortSignal.timeout(1000) });
+const askPrimary = (method, path, body) =>
+  new Promise((resolve, reject) => {
+    const options = { method, signal: AbortSignal.timeout(1000) };
+    httpRequest(`http://${primary}${path}`, options, resolve).on("error", reject).end(body);
+  });
 
 async function handle(method, path, body) {
   if (path.startsWith("/log/")) return [200, JSON.stringify(log.slice(Number(path.slice(5))))];
   if (!isPrimary && (method === "PUT" || process.env.READS === "primary")) {
-    const response = await askPrimary(path, { method, body: body || undefined });
-    return [response.status, await response.text()];
+    const response = await askPrimary(method, path, body);
+    return [response.statusCode, await text(response)];
   }
   if (method === "GET") return values.has(path) ? [200, values.get(path)] : [404, "no such key"];
   appendFileSync(file, `${JSON.stringify({ path, value: body })}\n`);
@@ -35,8 +38,8 @@ async function handle(method, path, body) {
 
 async function follow() {
   for (;;) {
-    const entries = await askPrimary(`/log/${log.length}`)
-      .then((response) => response.json())
+    const entries = await askPrimary("GET", `/log/${log.length}`)
+      .then(json)
       .catch(() => []);
     entries.forEach(apply);
     await sleep(50);
