@@ -6,6 +6,9 @@ import { type CreateStore, createTable, PHANTOM, REFUSED, type Request } from ".
 /** A stale answer is at least this many writes old, so that no running write can explain it. */
 const STALE_WRITES = 30;
 
+const listKeys = (count: number): readonly string[] =>
+  Array.from({ length: count }, (_, i) => `k${i}`);
+
 /** The values that the keys have had. */
 function createVersions(initial: Json) {
   const versionsOf = createTable((): Json[] => [initial]);
@@ -140,7 +143,7 @@ const DEPTH = 12;
 /** `next` returns the position of the element that leaves next. */
 export const container =
   (put: string, take: string, next: (held: readonly number[]) => number): CreateStore =>
-  ({ below, fresh, key: drawKey }) => {
+  ({ below, fresh, key: drawKey, keys }) => {
     const elementsOf = createTable((): number[] => []);
     return {
       request() {
@@ -157,6 +160,12 @@ export const container =
         return value;
       },
       falsify: ({ f }) => (f === take ? PHANTOM : undefined),
+      // A key from which nothing was ever taken would have no verdict.
+      listFinalRequests: () =>
+        listKeys(keys).flatMap((key) => [
+          { f: put, key, value: -fresh() },
+          { f: take, key, value: null },
+        ]),
     };
   };
 
@@ -177,8 +186,12 @@ export const collection =
         return value;
       },
       falsify: ({ f }, answer) => (f === "read" ? [...(answer as Json[]), PHANTOM] : undefined),
+      // A key to which nothing was ever added would have no verdict.
       listFinalRequests: () =>
-        Array.from({ length: keys }, (_, i) => ({ f: "read", key: `k${i}`, value: null })),
+        listKeys(keys).flatMap((name) => [
+          { f: add, key: name, value: fresh() },
+          { f: "read", key: name, value: null },
+        ]),
     };
   };
 
@@ -214,7 +227,7 @@ export const counter =
       },
       falsify: ({ f }) => (f === "read" ? PHANTOM : undefined),
       listFinalRequests: () =>
-        Array.from({ length: keys }, (_, i) => ({ f: "read", key: `k${i}`, value: null })),
+        listKeys(keys).map((name) => ({ f: "read", key: name, value: null })),
     };
   };
 
