@@ -159,7 +159,7 @@ const UNIT: TestUserConfig = {
 };
 
 /** The share of the random cases in the system tests. The soak has all of them. */
-const SYSTEM_ROUNDS = "0.25";
+const SYSTEM_ROUNDS = "0.1";
 
 /** The files of which `npm test` runs only a part, with every test and this share of the cases. */
 const includeAllTests = (rounds: string) => ({

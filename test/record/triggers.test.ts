@@ -142,7 +142,8 @@ function drawStore(seed: number): readonly Bug[] {
 const SEEDS = Array.from({ length: 1000 }, (_, i) => i);
 
 longTest("a trigger is invented in at most one search of twenty", () => {
-  const invented = SEEDS.filter((seed) => {
+  const seeds = SEEDS.slice(0, Math.max(300, rounds(1000)));
+  const invented = seeds.filter((seed) => {
     const bugs = drawStore(seed);
     return groupFailures(search(seed, bugs).records).some(
       ({ signature, trigger }) =>
@@ -150,7 +151,7 @@ longTest("a trigger is invented in at most one search of twenty", () => {
         !bugs.some((bug) => bug.signature === signature && bug.trigger === trigger.trait),
     );
   });
-  expect(invented.length).toBeLessThanOrEqual(SEEDS.length / 20);
+  expect(invented.length).toBeLessThanOrEqual(seeds.length / 20);
 });
 
 const FREQUENT: readonly Bug[] = [
