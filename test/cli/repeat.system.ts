@@ -77,7 +77,9 @@ test("a gate lists all defects with their baselines, and each line confirms the 
   const dir = freshDir();
   const start = { command: "node", args: [TWO_DEFECTS, "{host}", "{port}", "{data}"] };
   const fields = { start, failover: "never" };
-  writeSuite(dir, { nodes: 1, trials: "usual", nemesis: "kill" }, fields);
+  // A forgotten write may also show as a stale read, which would be a third defect to measure.
+  const onlyDurable = { workload: "unique-register", expect: "durable" };
+  writeSuite(dir, { nodes: 1, trials: "usual", nemesis: "kill", ...onlyDurable }, fields);
 
   // The gate is stopped as soon as it has measured both.
   const stop = new AbortController();
@@ -90,12 +92,10 @@ test("a gate lists all defects with their baselines, and each line confirms the 
     forceKillAfterDelay: false,
   });
   const both = expect.arrayContaining(["lost-writes", expect.stringMatching(/^crash-/)]);
-  await expect.poll(() => listMeasured(dir), { timeout: 500_000, interval: 500 }).toEqual(both);
+  await expect.poll(() => listMeasured(dir), { timeout: 500_000, interval: 2000 }).toEqual(both);
   stop.abort();
 
-  // A forgotten write that a later one replaces shows only as a stale read.
-  const { defects: all } = parseResults((await gate).stdout)[0]!.attempts[0]!;
-  const defects = all.filter(({ name }) => name !== "wrong-answers");
+  const { defects } = parseResults((await gate).stdout)[0]!.attempts[0]!;
   expect(defects).toMatchObject([
     { name: "lost-writes", baseline: { isComplete: true } },
     { name: expect.stringMatching(/^crash-/), baseline: { isComplete: true } },

@@ -69,7 +69,7 @@ test.runIf(HAS_NAMESPACES).each([
     cp kvtest-1.1.0.tgz ~ && cd ~/my-store
     npx kvtest init --nodes 1 --start "node store.mjs {host} {port} {ports.peers}" --write "curl localhost/set -d '{\\"key\\":\\"a\\",\\"value\\":\\"b\\"}'" --read "curl localhost/get?key=a"
     # All trials would take minutes, and this store keeps its data in memory.
-    sed -i 's/^run: { /&trials: no fault, /' kvtest.config.yaml
+    sed -i 's/^run: { /&trials: no fault, /; s/rate: [0-9]*/rate: 100/' kvtest.config.yaml
     git init --quiet && git add . && git -c user.name=user -c user.email=user@example.com commit --quiet -m store
     git clone --quiet . ../elsewhere/clone
     cd .. && rm -rf kvtest my-store global`);

@@ -112,7 +112,7 @@ test.runIf(HAS_NAMESPACES)(
 );
 
 const DEFINITION = `{
-  name: db, edgeCases: [], hide: [data, old.log], secrets: [LICENCE], settings: { API_TOKEN: none, LICENCE: none, LEVEL: info },
+  name: db, edgeCases: [], writesUntilSnapshot: 101, hide: [data, old.log], secrets: [LICENCE], settings: { API_TOKEN: none, LICENCE: none, LEVEL: info },
   start: { command: node, args: [store.mjs], env: { PORT: "{port}", UPSTREAM: "db://ann:canary-url@host",
     BEFORE: "cat data/* old.log .env; ln -s ~/documents {data}; ln ~/documents/thesis {data}; echo >>~/documents/thesis; env" } },
   http: {

@@ -98,6 +98,8 @@ export default { ...ledger({ checks: "on" }), start: ${start} };`;
     "list-append",
     "--time-limit",
     "1",
+    "--rate",
+    "100",
     "--json",
   ];
   const { stdout } = await askKvtest(flags, dir);

@@ -11,6 +11,9 @@ import { isDecided, isInvalid, repeatUntil } from "../cli/kvtest.js";
 import { missingFor } from "./installed.js";
 import { runDatabase, runDatabaseAsUser, runDatabaseWithoutNamespaces } from "./run-database.js";
 
+/** For a claim that does not need requests to overlap often. */
+const LIGHT = ["--rate", "100"];
+
 test.skipIf(missingFor("etcd"))(
   "etcd stays linearizable while its network is partitioned and nodes are killed",
   async () => {
@@ -32,7 +35,15 @@ test.skipIf(missingFor("etcd"))(
 test.skipIf(missingFor("etcd"))(
   "a full disk reaches etcd, which is written in Go, without root",
   async () => {
-    const flags = ["--db", "etcd", "--time-limit", "8", "--faults", "at 1s disk n2 full for 3s"];
+    const flags = [
+      "--db",
+      "etcd",
+      "--time-limit",
+      "8",
+      "--faults",
+      "at 1s disk n2 full for 3s",
+      ...LIGHT,
+    ];
     const { dir, status, because } = await repeatUntil(
       isDecided,
       (seed) => runDatabaseAsUser(seed, ...flags),
@@ -56,6 +67,7 @@ test.skipIf(missingFor("redis"))(
       "linearizable",
       "--faults",
       "at 2s isolate leader for 8s; at 14s kill n1 for 1s",
+      ...LIGHT,
     ];
     const { status, because, dir } = await repeatUntil(
       isInvalid,
@@ -71,7 +83,7 @@ test.skipIf(missingFor("redis"))(
 test.skipIf(missingFor("redis"))(
   "clients of a healthy Redis with Sentinel go to the primary",
   async () => {
-    const { dir } = await runDatabase(1, "--db", "redis", "--time-limit", "4");
+    const { dir } = await runDatabase(1, "--db", "redis", "--time-limit", "4", ...LIGHT);
     const events = readFileSync(join(dir, "history.jsonl"), "utf8").trim().split("\n");
     const refused = events.filter((line) => /"process":\d.*"not-leader/.test(line));
     // Two of three operations would be, if clients stayed on their own nodes.
@@ -95,6 +107,7 @@ for (const [expected, run] of [
         "list-append",
         "--time-limit",
         "8",
+        ...LIGHT,
       ];
       const faults = ["--faults", "at 1s isolate n1 for 2s; at 5s kill n1 for 1s"];
       const { status, because, network } = await repeatUntil(
@@ -250,7 +263,7 @@ test.skipIf(missingFor("redis")).each(["queue", "total-queue"])(
     const flags = `--db redis --set failover=none,reads=any --workload ${workload} --time-limit 2`;
     const { status, because } = await repeatUntil(
       isDecided,
-      (seed) => runDatabase(seed, ...flags.split(" "), "--recovery-timeout", "8"),
+      (seed) => runDatabase(seed, ...flags.split(" "), "--recovery-timeout", "8", ...LIGHT),
       1,
     );
     expect(status, because).toBe("valid");

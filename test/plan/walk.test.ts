@@ -143,6 +143,14 @@ test("with early snapshots, every mix has steps of that many writes, and restart
   }
 });
 
+test("if the database states no threshold, a node misses enough for a snapshot after 1,000 writes", async () => {
+  const counts = listInstructions(drawWalks(await planStore({}), "bulk")).flatMap((one) =>
+    one.kind === "repeat" && one.request === "write-new" ? one.count! : [],
+  );
+  expect(counts).toHaveLength(20);
+  expect(Math.min(...counts)).toBeGreaterThan(1000);
+});
+
 test("a node misses as many writes as its database needs for a snapshot, and has time for them", async () => {
   const actions = listInstructions(
     drawWalks(await planStore({ writesUntilSnapshot: 20_000 }), "bulk"),

@@ -51,10 +51,9 @@ async function runTest(
   const file = join(dir, "kvtest.config.yaml");
   writeFileSync(
     file,
-    readFileSync(file, "utf8").replace(
-      "\ndatabase:\n",
-      `\ndatabase:\n  edgeCases: []\n  ${definition}\n`,
-    ),
+    readFileSync(file, "utf8")
+      .replace("\ndatabase:\n", `\ndatabase:\n  edgeCases: []\n  ${definition}\n`)
+      .replace("rate: 200", "rate: 50"),
   );
   appendFileSync(file, `tests: [{ name: this one, retries: 0, ${test} }]\n`);
   const args = ["ci", "--quiet", "--verbose", "--jobs", "1", "--seed", seed, "--only", "this one"];
@@ -62,8 +61,8 @@ async function runTest(
   return { exitCode, output, verdict: readFileSync(join(dir, "runs/latest/verdict.json"), "utf8") };
 }
 
-const ISOLATE = "run: { time-limit: 5s, rate: 100, faults: at 1s isolate n3 for 2s }";
-const KILL_ALL = 'run: { time-limit: 5s, rate: 100, faults: "at 2s kill n1,n2,n3 for 0.5s" }';
+const ISOLATE = "run: { time-limit: 4s, faults: at 1s isolate n3 for 2s }";
+const KILL_ALL = 'run: { time-limit: 4s, faults: "at 2s kill n1,n2,n3 for 0.5s" }';
 
 describe.concurrent("without a dump, and although later writes use the same slots", () => {
   test("a follower that never gets what it missed has diverged", async () => {
@@ -206,13 +205,14 @@ async function runSuite(
     http,
     promises: { registers },
     edgeCases: [],
+    writesUntilSnapshot: 250,
     run: { timeout: "2s" },
   };
   writeFileSync(
     join(dir, "kvtest.config.yaml"),
     JSON.stringify({ database, run: { rate: 200, trials } }),
   );
-  const result = await runInProject(dir, ["ci", "--quiet", "--for", "0", "--seed", "1"], env);
+  const result = await runInProject(dir, "ci --quiet --for 0 --seed 1 --fail-fast".split(" "), env);
   const again = await runInProject(dir, ["check", "runs/latest"]);
   expect(again.exitCode, again.output).toBe(result.exitCode);
   return result;
@@ -220,13 +220,13 @@ async function runSuite(
 
 describe.concurrent("a defect that needs a certain situation", () => {
   test.each([
-    ["snapshot-misses-last", "bulk"],
-    ["shutdown-clears-log", "busy"],
-    ["local-read-after-5s", "long"],
-  ])("%s is found by the mix %s, which the correct store passes", async (defect, trials) => {
+    ["snapshot-misses-last", "bulk", { COMPACT: "200" }],
+    ["shutdown-clears-log", "busy", {}],
+    ["local-read-after-5s", "long", {}],
+  ])("%s is found by the mix %s, which the correct store passes", async (defect, trials, env) => {
     const [broken, correct] = await Promise.all([
-      runSuite(trials, { BUGS: defect }),
-      runSuite(trials, {}),
+      runSuite(trials, { ...env, BUGS: defect }),
+      runSuite(trials, env),
     ]);
     expect([broken.exitCode, correct.exitCode], broken.output + correct.output).toEqual([1, 0]);
   });
@@ -247,9 +247,13 @@ test("a campaign reports harmful data once, and goes on without it", async () =>
   const args = `campaign --db kvtest.config.yaml --runs 2 --jobs 1 ${load}`.split(" ");
   args.push("--quiet", "--verbose");
 
-  const { exitCode, output } = await runInProject(await createProject(), args, {
-    DEFECT: "dies-of-large-values",
-  });
+  // Most of the campaign would go to the writes of the mix bulk, and to waits for a takeover.
+  const dir = await createProject();
+  const file = join(dir, "kvtest.config.yaml");
+  const fields = "  failover: never\n  writesUntilSnapshot: 101";
+  writeFileSync(file, readFileSync(file, "utf8").replace(/^ {2}failover: .*/m, fields));
+
+  const { exitCode, output } = await runInProject(dir, args, { DEFECT: "dies-of-large-values" });
 
   expect(exitCode, output).toBe(1);
   expect(output.match(/[A-Z]\. A key or value broke a node/g), output).toHaveLength(1);

@@ -1,9 +1,10 @@
-/** The defects of `broken-store.mjs`, and the unchanged suite of `kvtest init` for it. */
+/** The defects of `broken-store.mjs`, and the suite of `kvtest init` for it. */
 
 import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { freshDir, repoRoot } from "../cli/kvtest.js";
 import { askKvtest } from "../cli/resident.js";
+import { isSoakRun } from "../support/rounds.js";
 
 const [CALM, PARTITIONS, KILLS, POWER] = ["no fault", "n3 isolated", "n2 down", "busy"];
 
@@ -93,22 +94,15 @@ export async function runInProject(
 }
 
 export async function testDefect(defect: string, seed: number): ReturnType<typeof runInProject> {
-  const args = [
-    "ci",
-    "--quiet",
-    "--for",
-    "0",
-    "--jobs",
-    "1",
-    "--seed",
-    String(seed),
-    "--only",
-    DEFECTS[defect]![0],
-  ];
+  const [trial] = DEFECTS[defect]!;
+  const args = [...`ci --quiet --for 0 --jobs 1 --seed ${seed}`.split(" "), "--only", trial];
+  // After its first failure, that mix would go on for thousands of writes.
+  if (trial === "bulk") args.push("--fail-fast");
+
   // No defect ends by itself, so the tests need not wait as long as a user would.
   const file = join(await createProject(), "kvtest.config.yaml");
   const text = readFileSync(file, "utf8").replace("\nrun: { ", "\nrun: { recovery-timeout: 12s, ");
-  // The load goes on for the whole wait.
-  writeFileSync(file, defect === "hangs-at-restart" ? text.replace("rate: 200", "rate: 30") : text);
+  // Fewer requests give a defect fewer chances to show, and cost less. The soak keeps the suite's rate.
+  writeFileSync(file, isSoakRun ? text : text.replace("rate: 200", "rate: 50"));
   return runInProject(dirname(file), args, { DEFECT: defect });
 }

@@ -119,7 +119,11 @@ test("a pass shows the last reply of an action", async () => {
 });
 
 test("a promise that was not tested is no pass", async () => {
-  const fields = { survives: ["clock"], withoutFaults: ["partition", "kill", "pause", "delay"] };
+  const fields = {
+    survives: ["clock"],
+    withoutFaults: ["partition", "kill", "pause", "delay"],
+    writesUntilSnapshot: 101,
+  };
   const { exitCode, stdout } = await runGate(fields, {}, "", [...GATE, "--for", "0"]);
   expect([exitCode, stdout]).toEqual([2, expect.stringContaining("hardware.clock")]);
 });

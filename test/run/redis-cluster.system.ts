@@ -13,7 +13,7 @@ test.runIf(HAS_NAMESPACES)(
   "Redis Cluster loses writes when a replica takes over from a primary that is cut off",
   async () => {
     const example = join(repoRoot, "src/docs/examples/redis-cluster");
-    const args = ["run", "--nemesis", "partition", "--time-limit", "1", "--json"];
+    const args = ["run", "--nemesis", "partition", "--time-limit", "1", "--rate", "50", "--json"];
     const { exitCode, stdout, stderr } = await askKvtest([...args, "--out", freshDir()], example);
     expect(exitCode, stdout + stderr).toBe(1);
 

@@ -54,7 +54,7 @@ test("with quorums of one among five replicas, a violation is found", async () =
     "unique-register",
   ];
   // These replicas never agree, and the run would wait a minute for that.
-  const faults = ["--nemesis", "partition", "--fail-fast"];
+  const faults = ["--nemesis", "partition", "--rate", "100", "--fail-fast"];
   const flags = ["run", ...weak, ...faults, "--time-limit", "2", "--out", out, "--json"];
   const run = await repeatUntil(
     isInvalid,

@@ -16,6 +16,8 @@ const INVALID_RUN = [
   "unique-register",
   "--nemesis",
   "partition",
+  "--rate",
+  "100",
   "--seed",
   "5",
 ];
