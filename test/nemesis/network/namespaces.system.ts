@@ -364,12 +364,14 @@ const COUNTER = `
     socket.on("error", () => {}).on("data", () => server.getConnections((_, n) => socket.write(n + "\\n")));
   }).listen(${PORT}, process.argv[1], () => console.log("up"));
 `;
+/** More than the acknowledgements of TCP, and less than a packet. */
+const QUESTION_BYTES = 1000;
 /** Opens two connections. "reset" aborts the first one, and any other line asks on the second. */
 const ABORTER = `
   const [first, second] = [1, 2].map(() => require("node:net").connect(${PORT}, process.argv[1]));
   second.pipe(process.stdout);
   process.stdin.on("end", () => process.exit()).on("data", (line) => {
-    if (String(line).trim() !== "reset") return second.write("?");
+    if (String(line).trim() !== "reset") return second.write("?".repeat(${QUESTION_BYTES}));
     first.resetAndDestroy().on("close", () => console.log("closed"));
   });
 `;
@@ -400,10 +402,15 @@ test.runIf(can).each([
 
       await Promise.all([relayed.faults.cut("a", "b", mode), relayed.faults.cut("b", "a", mode)]);
       await ask("reset");
+      // The relay must pass the reset on while the cut lasts. It has, if a later question got that far.
+      const answer = ask("count");
+      await waitUntil("the cut has stopped the question", async () =>
+        (await relayed.faults.counters()).some(({ heldBytes }) => heldBytes >= QUESTION_BYTES),
+      );
       await Promise.all([relayed.faults.heal("a", "b"), relayed.faults.heal("b", "a")]);
 
       // A close that was only held is delivered with the healing, and so before a second round trip.
-      await ask("count");
+      await answer;
       await waitUntil(`${open} are open`, async () => (await ask("count")) === open);
     } finally {
       for (const child of programs) child.kill("SIGKILL");
