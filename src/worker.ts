@@ -18,7 +18,7 @@ import {
   type WorkerJob,
 } from "./harness/worker.js";
 
-/** The guardian of all clusters, if this worker runs several at once. */
+/** The guardian of all clusters, if this worker may run several. */
 let guardian: Guardian | undefined;
 
 /** What aborts each job that runs, by its number. */
@@ -36,6 +36,11 @@ const functions: WorkerFunctions = {
     }
   },
   abort: (id) => jobs.get(id)?.abort(),
+  follow(cwd, env) {
+    process.chdir(cwd);
+    for (const name of Object.keys(process.env)) delete process.env[name];
+    Object.assign(process.env, env);
+  },
   close() {
     void Promise.resolve(guardian?.close()).finally(() => process.exit());
   },

@@ -15,6 +15,8 @@ import { connectToOutside, OUTSIDE } from "./inside-container.js";
 import { locatePage } from "./pages.js";
 import { hideStatus, showStatus, startDisplay } from "./status.js";
 
+export { withSpareWorkers } from "../search/spare-workers.js";
+
 /**
  * Runs the command that the command line names. Exits with one of the exit codes of kvtest, even
  * after a crash.

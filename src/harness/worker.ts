@@ -34,7 +34,7 @@ interface PackedTest extends Pick<ResolvedTest, "test" | "written"> {
 export interface WorkerJob {
   readonly test: PackedTest;
   readonly options: Omit<RunControls, keyof Controls>;
-  /** Whether the worker has other jobs at the same time, and stays until it is closed. Default: no. */
+  /** Whether the worker may have other jobs, and stays until it is closed. Default: no. */
   readonly sharesWorker?: boolean;
   /** Whether the caller has `attend`. Default: no. */
   readonly isAttended?: boolean;
@@ -44,6 +44,8 @@ export interface WorkerJob {
 export interface WorkerFunctions {
   run(id: number, job: WorkerJob, picksTrials: boolean): Promise<JobOutcome>;
   abort(id: number): void;
+  /** Replaces the working directory and the environment. */
+  follow(cwd: string, env: NodeJS.ProcessEnv): void;
   close(): void;
 }
 
@@ -124,7 +126,7 @@ export class TestWorker {
       // Errors of sending are ignored, because `ended` reports a process that has ended.
       post: (message: object) => child.connected && child.send(message, () => undefined),
       on: (receive) => void child.on("message", receive),
-      eventNames: ["abort", "close"],
+      eventNames: ["abort", "follow", "close"],
       timeout: -1,
     });
   }
@@ -150,6 +152,11 @@ export class TestWorker {
       signal?.removeEventListener("abort", abort);
       this.#jobs.delete(id);
     }
+  }
+
+  /** Gives a worker without a job the working directory and the environment that a new one would have. */
+  follow(ofPrograms: PreparedPrograms["env"]): void {
+    void this.#rpc.follow(process.cwd(), { ...process.env, ...ofPrograms });
   }
 
   /** Ends a worker that has no job. */

@@ -1,8 +1,8 @@
 /**
  * Runs the tests of suites, sweeps and campaigns side by side, each in a worker process.
- * Simulations share workers, because a process for each would spend most of its time on loading
- * code. So do the many clusters of a search, unless they need code of the user. If a worker dies,
- * only its current runs are lost.
+ * A process for each would spend most of its time on loading code. So a worker takes one test after
+ * the other, and several clusters of a search at once, unless they need code of the user. If a worker
+ * dies, only its current runs are lost.
  */
 
 import { availableParallelism } from "node:os";
@@ -19,6 +19,7 @@ import { packTest, TestWorker } from "../harness/worker.js";
 import { REFERENCE } from "../reference/reference.js";
 import type { FinishedRun } from "../run/result.js";
 import { countCores } from "./machine.js";
+import { findSpareWorkers, type SpareWorker } from "./spare-workers.js";
 
 interface RunnerOptions {
   /** The name under which the workers appear in the list of processes. */
@@ -34,7 +35,7 @@ interface RunnerOptions {
   readonly comparesLatencies?: boolean;
 }
 
-/** Calls `work` with a new runner. No worker process is left when the promise settles. */
+/** Calls `work` with a new runner. When the promise settles, no worker is left but the spare ones. */
 export async function withRunner<T>(
   options: RunnerOptions,
   work: (runner: Runner) => Promise<T>,
@@ -65,9 +66,11 @@ export class Runner {
   readonly #options: RunnerOptions;
   /** Kills the workers if this process is killed. Each run has its own guardian for its nodes. */
   readonly #guardian: Guardian;
-  readonly #workers = new Set<TestWorker>();
-  /** The workers that have ended a simulation, and wait for another. */
-  readonly #idle: TestWorker[] = [];
+  /** Each worker that has not ended, with its kind. */
+  readonly #workers = new Map<TestWorker, string>();
+  /** The workers that have no run, and can take another one. */
+  readonly #idle: SpareWorker[] = [];
+  readonly #spares = findSpareWorkers();
   readonly #shared = new Set<SharedWorker>();
 
   constructor(options: RunnerOptions) {
@@ -79,21 +82,23 @@ export class Runner {
   run(test: ResolvedTest, controls: RunControls, isInSearch = false): Promise<FinishedRun> {
     const { signal: own, observer: _, pickTrial, makeRoom, ...options } = controls;
     const signal = AbortSignal.any([this.#options.signal, own ?? this.#options.signal]);
-    const sharesWorker = isInSearch && canShareWorker(test);
+    const sharesWorker = canShareWorker(test);
     return keepProof(test, controls, (observer) => {
       const job = { test: packTest(test), options, sharesWorker };
       const run = (worker: TestWorker) =>
         worker.run(job, { signal, observer, pickTrial, makeRoom });
-      return sharesWorker ? this.#runShared(test, run) : this.#runAlone(test, run);
+      return isInSearch && sharesWorker ? this.#runShared(test, run) : this.#runAlone(test, run);
     });
   }
 
   async close(): Promise<void> {
-    const unused = [...this.#shared].filter(({ runs }) => runs === 0);
-    await Promise.all(unused.map((shared) => this.#closeShared(shared)));
+    const idle = this.#idle.filter(({ worker }) => this.#workers.has(worker));
+    if (this.#spares === null) await Promise.all(idle.map(({ worker }) => worker.close()));
+    else for (const { worker } of idle) this.#forget(worker);
+    this.#spares?.push(...idle);
 
-    for (const { child } of this.#workers) killChild(child);
-    await Promise.all([...this.#workers].map(({ ended }) => ended));
+    for (const { child } of this.#workers.keys()) killChild(child);
+    await Promise.all([...this.#workers.keys()].map(({ ended }) => ended));
     await this.#guardian.close();
   }
 
@@ -104,61 +109,85 @@ export class Runner {
     try {
       return await run(worker);
     } finally {
-      if (--shared.runs === 0 && this.#options.comparesLatencies) await this.#closeShared(shared);
+      if (--shared.runs === 0) {
+        this.#shared.delete(shared);
+        await this.#release(test, worker);
+      }
     }
   }
 
-  async #closeShared(shared: SharedWorker): Promise<void> {
-    this.#shared.delete(shared);
-    await (await shared.worker).close();
-  }
-
   async #runAlone(test: ResolvedTest, run: RunJob): Promise<FinishedRun> {
-    // After anything but a simulation that has ended well, the worker exits by itself.
-    const isSimulated = test.test.simulated === true;
-    const idle = isSimulated ? this.#idle.pop() : undefined;
-    const worker = idle && this.#workers.has(idle) ? idle : await this.#start(test);
-    const result = await run(worker);
-    if (isSimulated) this.#idle.push(worker);
+    const worker = await this.#obtain(test);
+    const result = await run(worker).catch(async (error: unknown) => {
+      await worker.close();
+      throw error;
+    });
+    await this.#release(test, worker);
     return result;
   }
 
   #findShared(test: ResolvedTest): SharedWorker {
     const programs = identifyPrograms(test);
     const running = [...this.#shared].filter((one) => one.programs === programs);
-    const least = minBy(running, ({ runs }) => runs);
-    const takesIt =
-      least !== undefined && (least.runs === 0 || running.length >= SHARED_WORKERS_MAX);
-    return takesIt ? least : this.#startShared(test, programs);
-  }
+    if (running.length >= SHARED_WORKERS_MAX) return minBy(running, ({ runs }) => runs)!;
 
-  #startShared(test: ResolvedTest, programs: string): SharedWorker {
-    const shared = { programs, runs: 0, worker: this.#start(test) };
+    const shared = { programs, runs: 0, worker: this.#obtain(test) };
     const forget = (): void => void this.#shared.delete(shared);
     this.#shared.add(shared);
     shared.worker.then(({ ended }) => ended).then(forget, forget);
     return shared;
   }
 
-  async #start(test: ResolvedTest): Promise<TestWorker> {
+  /** Whether the test may have a worker that has run others, and leave it to further ones. */
+  #reusesWorkers(test: ResolvedTest): boolean {
+    const { comparesLatencies = false } = this.#options;
+    return test.test.simulated === true || (canShareWorker(test) && !comparesLatencies);
+  }
+
+  /** Returns an idle worker that fits the test, or else a new one. */
+  async #obtain(test: ResolvedTest): Promise<TestWorker> {
     const { label, output = "ignore" } = this.#options;
     // The command has printed the notes.
     const programs = await requireResources(test, () => undefined);
-    const worker = new TestWorker({
-      privateNetwork: (await isPrivate(test)) ? (programs?.env ?? {}) : null,
-      output,
-      label,
-    });
+    const privateNetwork = (await isPrivate(test)) ? (programs?.env ?? {}) : null;
+    const kind = JSON.stringify([privateNetwork, output, test.test.simulated]);
+    const isReused = this.#reusesWorkers(test);
+
+    const idle = isReused ? takeWorker(this.#idle, kind) : undefined;
+    if (idle !== undefined) return idle;
+
+    const spares = isReused ? this.#spares : null;
+    const spare = takeWorker(spares ?? [], kind);
+    // A worker that may outlive this runner does not bear its name.
+    const worker = spare ?? new TestWorker({ privateNetwork, output, label: spares ? "" : label });
+    spare?.follow(privateNetwork ?? {});
 
     const { pid } = worker.child;
-    this.#workers.add(worker);
+    this.#workers.set(worker, kind);
     if (pid !== undefined) this.#guardian.watch(pid, { group: pid });
-    void worker.ended.finally(() => {
-      if (pid !== undefined) this.#guardian.forget(pid);
-      this.#workers.delete(worker);
-    });
+    void worker.ended.finally(() => this.#forget(worker));
     return worker;
   }
+
+  /** Takes back a worker that has no run any more. */
+  async #release(test: ResolvedTest, worker: TestWorker): Promise<void> {
+    const kind = this.#workers.get(worker);
+    if (kind === undefined) return;
+
+    if (this.#reusesWorkers(test)) this.#idle.push({ worker, kind });
+    else await worker.close();
+  }
+
+  #forget(worker: TestWorker): void {
+    const { pid } = worker.child;
+    if (this.#workers.delete(worker) && pid !== undefined) this.#guardian.forget(pid);
+  }
+}
+
+/** Removes a living worker of this kind from the list, and returns it. */
+function takeWorker(idle: SpareWorker[], kind: string): TestWorker | undefined {
+  const index = idle.findLastIndex((one) => one.kind === kind && one.worker.child.connected);
+  return index === -1 ? undefined : idle.splice(index, 1)[0]!.worker;
 }
 
 /**

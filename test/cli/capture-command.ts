@@ -1,6 +1,7 @@
 /** Runs a command of kvtest in this process, as if the process had been started for it. */
 
-import type { runArguments } from "../../src/cli/program.js";
+import type * as Program from "../../src/cli/program.js";
+import type { SpareWorker } from "../../src/search/spare-workers.js";
 
 export interface CommandResult {
   readonly exitCode?: number | undefined;
@@ -14,9 +15,12 @@ export interface CommandLine {
   readonly cwd: string;
 }
 
+/** The workers that earlier commands have left. */
+const spares: SpareWorker[] = [];
+
 /** Commands must take turns, because they share the working directory and the output. */
 export async function captureCommand(
-  run: typeof runArguments,
+  { runArguments, withSpareWorkers }: typeof Program,
   { words, cwd }: CommandLine,
 ): Promise<CommandResult> {
   const written = { stdout: "", stderr: "" };
@@ -35,7 +39,7 @@ export async function captureCommand(
   process.argv = [process.execPath, ...words];
   process.chdir(cwd);
   try {
-    const failed = await run(words.slice(1));
+    const failed = await withSpareWorkers(spares, () => runArguments(words.slice(1)));
     // Without the last line break, like execa.
     return {
       exitCode: failed ?? Number(process.exitCode ?? 0),

@@ -7,7 +7,7 @@ import { join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { execa } from "execa";
 import { expect } from "vitest";
-import { runArguments } from "../../src/cli/program.js";
+import * as Program from "../../src/cli/program.js";
 import { type CommandResult, captureCommand } from "./capture-command.js";
 
 export const repoRoot = fileURLToPath(new URL("../..", import.meta.url));
@@ -50,9 +50,7 @@ let previous: Promise<unknown> = Promise.resolve();
  * files and print. They run one after the other.
  */
 export function kvtestHere(args: readonly string[], cwd = repoRoot): Promise<CommandResult> {
-  const result = previous.then(() =>
-    captureCommand(runArguments, { words: [program, ...args], cwd }),
-  );
+  const result = previous.then(() => captureCommand(Program, { words: [program, ...args], cwd }));
   previous = result.catch(() => undefined);
   return result;
 }

@@ -23,7 +23,7 @@ function importChunk<Module>(name: string): Promise<Module> {
   return import(join(chunks, file ?? name));
 }
 
-const { runArguments } = await importChunk<typeof import("../../src/cli/program.js")>("program");
+const program = await importChunk<typeof import("../../src/cli/program.js")>("program");
 const { startInPrivateNetwork } =
   await importChunk<typeof import("../../src/cluster/private-network.js")>("private-network");
 
@@ -45,7 +45,7 @@ async function obey(order: Order): Promise<unknown> {
 
   for (const name of Object.keys(process.env)) delete process.env[name];
   Object.assign(process.env, order.env);
-  return captureCommand(runArguments, order);
+  return captureCommand(program, order);
 }
 
 process.on("message", (order: Order) => void obey(order).then((result) => process.send!(result)));

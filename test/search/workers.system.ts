@@ -3,8 +3,9 @@ import { existsSync, mkdtempSync, readdirSync, rmSync, statSync } from "node:fs"
 import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
+import { type SpareWorker, withSpareWorkers } from "../../src/search/spare-workers.js";
 import { type Runner, withRunner } from "../../src/search/workers.js";
-import { listProcesses, program, repoRoot, until } from "../cli/kvtest.js";
+import { freshDir, listProcesses, program, repoRoot, until } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
 
 let label: string;
@@ -92,6 +93,44 @@ test.each([
     await runner.run(resolved, { out: label, observer }, true);
   });
   expect([seen.size, listProcesses(label)]).toEqual([count, []]);
+});
+
+test("two tests in a row share a worker, and two at once do not", async () => {
+  const resolved = planReference({ nodes: "1", timeLimit: "0.5", rate: "20" });
+  await withRunner({ label, signal: new AbortController().signal }, async (runner) => {
+    const run = () => runner.run(resolved, { out: label });
+    await run();
+    const first = listWorkers();
+    await run();
+    expect([first.length, listWorkers()]).toEqual([1, first]);
+
+    await Promise.all([run(), run()]);
+    expect(listWorkers()).toHaveLength(2);
+  });
+  expect(listProcesses(label)).toEqual([]);
+});
+
+test("a spare worker serves the next runner, in the working directory of that one", async () => {
+  const spares: SpareWorker[] = [];
+  const runIn = async (cwd: string) => {
+    process.chdir(cwd);
+    await withSpareWorkers(spares, () =>
+      withRunner({ label, signal: new AbortController().signal }, (runner) =>
+        runner.run(planReference({ ...WEAK, timeLimit: "1" }), { out: "runs" }),
+      ),
+    );
+    return spares.map(({ worker }) => worker.child.pid);
+  };
+
+  try {
+    const [first, second] = [freshDir(), freshDir()];
+    const pids = await runIn(first);
+    expect([pids.length, await runIn(second)]).toEqual([1, pids]);
+    expect(existsSync(join(second, "runs/latest/verdict.json"))).toBe(true);
+  } finally {
+    process.chdir(repoRoot);
+    await Promise.all(spares.map(({ worker }) => worker.close()));
+  }
 });
 
 /** Enough of a history for a weak store to have returned a stale value. */
