@@ -13,15 +13,14 @@ const WEAK = `--simulate --nodes 3 --time-limit 1 --nemesis partition --rate 200
 test("a killed part continues from its file, and the merged campaign contains every seed once", async () => {
   const dir = freshDir();
   const out = join(dir, "results");
-  const runPart = (k: number) =>
-    kvtest(
-      ["campaign", "--shard", `${k}/2`, "--out", "results", "--runs", "24", "--jobs", "1", ...WEAK],
-      dir,
-    );
+  const listWords = (part: number) => [
+    ...`campaign --shard ${part}/2 --out results --runs 24 --jobs 1`.split(" "),
+    ...WEAK,
+  ];
   const merge = (...args: readonly string[]) =>
     kvtestHere(["campaign", "--merge", "results", "--json", ...args], dir);
 
-  const killed = runPart(1);
+  const killed = kvtest(listWords(1), dir);
   await until(
     "a drawn test has a violation",
     () => listDrawnClusters(out),
@@ -42,7 +41,7 @@ test("a killed part continues from its file, and the merged campaign contains ev
 
   // As if it had been killed in the middle of a line.
   appendFileSync(join(readResultFiles(out)[0]!.dir, "results.jsonl"), '{"kind":"tri');
-  for (const k of [1, 2]) expect((await runPart(k)).exitCode).toBe(1);
+  for (const k of [1, 2]) expect((await askKvtest(listWords(k), dir)).exitCode).toBe(1);
   const seeds = listDrawnClusters(out).map(
     ({ summary }) => /--seed (\d+)$/.exec(summary!.command)![1],
   );

@@ -7,6 +7,7 @@ import { expect, test } from "vitest";
 import { isolate } from "../../nemesis/schedule/grudge.js";
 import { runInProject } from "../run/broken-stores.js";
 import { freshDir, repoRoot } from "./kvtest.js";
+import { askKvtest } from "./resident.js";
 import { parseResults } from "./suite-results.js";
 
 const STORE = join(import.meta.dirname, "../run/suite-store.mjs");
@@ -104,8 +105,7 @@ test("a gate lists all defects with their baselines, and each line confirms the 
 
   const like = async (place: number, BUGS: string) => {
     const path = defects[place]!.command.split(" ").at(-1)!;
-    const args = [KVTEST, ...LIKE.slice(0, -1), path, "--json"];
-    const { stdout } = await execa("node", args, { cwd: dir, env: { BUGS }, reject: false });
+    const { stdout } = await askKvtest([...LIKE.slice(0, -1), path, "--json"], dir, { BUGS });
     const { status, gone } = JSON.parse(stdout);
     return [status, ...gone].join(" ");
   };
