@@ -122,6 +122,7 @@ test("a promise that was not tested is no pass", async () => {
   const fields = {
     survives: ["clock"],
     withoutFaults: ["partition", "kill", "pause", "delay"],
+    // This shortens the mix bulk. With 100, every other mix would get those writes.
     writesUntilSnapshot: 101,
   };
   const { exitCode, stdout } = await runGate(fields, {}, "", [...GATE, "--for", "0"]);
