@@ -15,6 +15,7 @@ import { connectToOutside, OUTSIDE } from "./inside-container.js";
 import { locatePage } from "./pages.js";
 import { hideStatus, showStatus, startDisplay } from "./status.js";
 
+// For a process that calls `runArguments` many times, as the tests do.
 export { withSpareWorkers } from "../search/spare-workers.js";
 
 /**

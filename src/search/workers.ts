@@ -64,12 +64,13 @@ type RunJob = (worker: TestWorker) => Promise<FinishedRun>;
 
 export class Runner {
   readonly #options: RunnerOptions;
-  /** Kills the workers if this process is killed. Each run has its own guardian for its nodes. */
+  /** Kills the workers if this process is killed. The workers have other guardians for their nodes. */
   readonly #guardian: Guardian;
   /** Each worker that has not ended, with its kind. */
   readonly #workers = new Map<TestWorker, string>();
   /** The workers that have no run, and can take another one. */
   readonly #idle: SpareWorker[] = [];
+  /** Where the idle workers go in the end. Null if they end with this runner. */
   readonly #spares = findSpareWorkers();
   readonly #shared = new Set<SharedWorker>();
 

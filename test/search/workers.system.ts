@@ -123,9 +123,11 @@ test("a spare worker serves the next runner, in the working directory of that on
   };
 
   try {
-    const [first, second] = [freshDir(), freshDir()];
-    const pids = await runIn(first);
-    expect([pids.length, await runIn(second)]).toEqual([1, pids]);
+    const pids = await runIn(freshDir());
+    expect(pids).toHaveLength(1);
+
+    const second = freshDir();
+    expect(await runIn(second)).toEqual(pids);
     expect(existsSync(join(second, "runs/latest/verdict.json"))).toBe(true);
   } finally {
     process.chdir(repoRoot);
