@@ -21,7 +21,7 @@ import type { TestCluster } from "../core/test-cluster.js";
 import { toMilliseconds } from "../option.js";
 import { createActions } from "./actions.js";
 import { type DatabaseDefinition, fillTemplate, type NamedAddress } from "./definition.js";
-import { answersTrue, explainNotReady, isReady } from "./definition-program.js";
+import { answersTrue, explainNotReady, findReadyTimeout, isReady } from "./definition-program.js";
 import { createLeaderSearch } from "./leader-request.js";
 
 const READY_TIMEOUT_MS = 3_000;
@@ -76,7 +76,8 @@ export class AttachedCluster implements TestCluster {
         const problem = await explainNotReady(
           database.ready ?? "tcp",
           { host, port, tls: database.tls },
-          READY_TIMEOUT_MS,
+          // The first question may also have to load a client library.
+          findReadyTimeout(database),
         );
         return problem === null ? [] : [`${host}:${port}: ${problem}`];
       }),

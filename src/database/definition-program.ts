@@ -107,9 +107,7 @@ export function createExternalProgram(options: ExternalProgramOptions): NodeProg
     }
   };
 
-  const readyTimeoutMs = database.readyWithin
-    ? toMilliseconds(database.readyWithin)
-    : READY_TIMEOUT_MS;
+  const readyTimeoutMs = findReadyTimeout(database);
   const refuse = (problem: string): never => {
     throw new NodeStartError(problem + ALLOW_MORE_TIME);
   };
@@ -370,6 +368,10 @@ async function retry<T>(what: string, request: () => Promise<T | null>): Promise
   if (answer === null) throw new Error(`${what}: ${problem}`);
   return answer;
 }
+
+/** How long a node may take to give its first answer, in ms. */
+export const findReadyTimeout = ({ readyWithin }: DatabaseDefinition): number =>
+  readyWithin ? toMilliseconds(readyWithin) : READY_TIMEOUT_MS;
 
 type SecuredAddress = Address & { readonly tls?: TlsSettings };
 

@@ -3,6 +3,7 @@
 import { type ChildProcess, spawn } from "node:child_process";
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 import { execa } from "execa";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import type { RunVerdict } from "../../checker/judge.js";
@@ -12,6 +13,7 @@ import { findProgram } from "../../src/cluster/installed-program.js";
 import { AttachedCluster } from "../../src/database/attached-cluster.js";
 import {
   type CommandResult,
+  dropProgress,
   freshDir,
   isDecided,
   kvtest,
@@ -110,7 +112,7 @@ test("a fault that was reverted is not reverted again when the run ends", async 
 test("faults without a command, and nodes that do not answer, are reported", async () => {
   const killed = await run("--nemesis", "kill");
   expect(killed.exitCode, killed.stderr).toBe(254);
-  expect(killed.stderr).toMatchInlineSnapshot(`
+  expect(dropProgress(killed.stderr)).toMatchInlineSnapshot(`
   "kvtest: invalid options:
     kill: no way to kill a node; a running cluster supports kill and pause, with --node-command kill=... and start=..., or pause=... and resume=...; this cluster supports no faults"
 `);
@@ -179,4 +181,17 @@ test("the actions of a definition reach the nodes of a running cluster", async (
   expect(await ping!.run("n1")).not.toBeNull();
   await expect(fail!.run("n1")).rejects.toThrow("n1");
   await cluster.stop();
+});
+
+test("a running node has the time of readyWithin for its first answer", async () => {
+  const open = (readyWithin?: "100ms") =>
+    AttachedCluster.open(["n1"], {
+      name: "slow",
+      attach: { endpoints: [endpoint] },
+      ready: () => sleep(4000, true),
+      ...(readyWithin !== undefined && { readyWithin }),
+    });
+
+  await expect(open("100ms")).rejects.toThrow(`${endpoint}: no answer`);
+  expect((await open()).nodes).toHaveLength(1);
 });
