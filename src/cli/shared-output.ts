@@ -5,7 +5,10 @@ import { writeSync } from "node:fs";
 /** The places in the shared memory. */
 const LOCK = 0;
 const IS_DRAWN = 1;
-const PRINTS = 2;
+const LAST_PRINT = 2;
+
+/** The time of the last print is kept in these units. In milliseconds, 32 bits would last 24 days. */
+const UNITS_PER_SECOND = 10;
 
 const ERASE_LINE = "\r\u001B[2K";
 
@@ -17,16 +20,16 @@ export class SharedOutput {
     this.memory = memory;
   }
 
-  /** How often `print` has been called, by either thread. */
-  get prints(): number {
-    return Atomics.load(this.memory, PRINTS);
+  /** The seconds since either thread has printed, or else since the process has started. */
+  get silentSeconds(): number {
+    return process.uptime() - Atomics.load(this.memory, LAST_PRINT) / UNITS_PER_SECOND;
   }
 
   /** Erases the live line, and keeps the other thread from writing during `write`. */
   print<T>(write: () => T): T {
     return this.withLock(() => {
       if (Atomics.exchange(this.memory, IS_DRAWN, 0) === 1) writeDirectly(ERASE_LINE);
-      Atomics.add(this.memory, PRINTS, 1);
+      this.#notePrint();
       return write();
     });
   }
@@ -35,6 +38,12 @@ export class SharedOutput {
   draw(line: string): void {
     Atomics.store(this.memory, IS_DRAWN, 1);
     writeDirectly(ERASE_LINE + line);
+  }
+
+  /** Adds a line to a log. The caller must have the lock. */
+  log(line: string): void {
+    this.#notePrint();
+    writeDirectly(`${line}\n`);
   }
 
   withLock<T>(work: () => T): T {
@@ -46,10 +55,14 @@ export class SharedOutput {
       Atomics.notify(this.memory, LOCK);
     }
   }
+
+  #notePrint(): void {
+    Atomics.store(this.memory, LAST_PRINT, Math.round(UNITS_PER_SECOND * process.uptime()));
+  }
 }
 
 /** Writes to stderr. In a thread, `process.stderr` would wait for the main thread. */
-export function writeDirectly(text: string): void {
+function writeDirectly(text: string): void {
   try {
     writeSync(2, text);
   } catch {

@@ -1,7 +1,7 @@
 /** The thread that prints the status of a command (see status.ts). */
 
 import { parentPort, receiveMessageOnPort, workerData } from "node:worker_threads";
-import { SharedOutput, writeDirectly } from "./shared-output.js";
+import { SharedOutput } from "./shared-output.js";
 
 export interface Status {
   /** What the command does now, or null if nothing is to be shown. */
@@ -13,12 +13,11 @@ export interface Status {
 const TICK_MS = 200;
 const COLUMNS_MAX = 80;
 /** In a log each update takes a line, so the status is printed only after a silence this long. */
-const SILENCE_MS = 5000;
+const SILENCE_SECONDS = 5;
 
 // `startDisplay` passes the memory of its own output.
 const output = new SharedOutput(workerData as Int32Array);
 let status: Status = { text: null, columns: null };
-let lastPrint = { count: 0, atMs: 0 };
 
 // The status is read under the lock, so that nothing is drawn once the command has hidden it.
 setInterval(() => output.withLock(tick), TICK_MS);
@@ -30,16 +29,13 @@ function tick(): void {
     status = received.message;
   }
 
-  const nowMs = 1000 * process.uptime();
-  if (output.prints !== lastPrint.count) lastPrint = { count: output.prints, atMs: nowMs };
   if (status.text === null) return;
 
-  const line = `${(nowMs / 1000).toFixed(0).padStart(4)} s  ${status.text}`;
+  const line = `${process.uptime().toFixed(0).padStart(4)} s  ${status.text}`;
   if (status.columns !== null) {
     output.draw(fitLine(line, Math.min(status.columns - 1, COLUMNS_MAX)));
-  } else if (nowMs - lastPrint.atMs >= SILENCE_MS) {
-    writeDirectly(`${fitLine(line, COLUMNS_MAX)}\n`);
-    lastPrint.atMs = nowMs;
+  } else if (output.silentSeconds >= SILENCE_SECONDS) {
+    output.log(fitLine(line, COLUMNS_MAX));
   }
 }
 

@@ -3,7 +3,7 @@
 import { execa } from "execa";
 import { expect, test } from "vitest";
 import { longTest } from "../support/long-tests.js";
-import { freshDir, program } from "./kvtest.js";
+import { dropProgress, freshDir, program } from "./kvtest.js";
 
 const WINDOWS =
   'data:text/javascript,Object.defineProperty(process, "platform", { value: "win32" })';
@@ -22,7 +22,7 @@ longTest("the simulated reference store needs no container, and no other program
 
 test("real nodes are refused with the reason, and with both ways to go on", async () => {
   const { exitCode, stderr } = await runOnWindows();
-  expect(stderr).toMatchInlineSnapshot(`
+  expect(dropProgress(stderr)).toMatchInlineSnapshot(`
     "kvtest: this machine cannot run the test:
       Windows lacks the signals with which this test controls its nodes (with --simulate it needs none)
       install and start Docker Desktop or podman, and kvtest can run in a container"
