@@ -26,12 +26,9 @@ import { answerOf, MODEL_OPERATIONS, signatureOf } from "./signatures.js";
 export const isScan = ({ f }: Operation): boolean => f === "scan";
 
 /** The rows and the range of a scan. `Model.problem` has made sure that they can be parsed. */
-const rowsOf = memoize((scan: Operation): readonly Row[] =>
-  scan.type === "ok" ? parseRows(scan.result)! : [],
-);
-const rangeOf = memoize(
-  (scan: Operation): Predicate => parsePredicate("scan", scan.value, rowsOf(scan))!,
-);
+const rowsOf = (scan: Operation): readonly Row[] =>
+  scan.type === "ok" ? parseRows(scan.result)! : [];
+const rangeOf = (scan: Operation): Predicate => parsePredicate("scan", scan.value, rowsOf(scan))!;
 
 /** Why a scan is wrong whatever the other operations did; null if it is not. */
 export const findScanError = (scan: Operation): string | null =>
