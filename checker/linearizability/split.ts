@@ -8,6 +8,7 @@ import type { Json } from "../history/event.js";
 import { copyOperation, type History, type Operation } from "../history/operation.js";
 import { columnsOf } from "../history/operation-columns.js";
 import { suggestModel } from "../history/suggest-model.js";
+import { NOT_INVOKED } from "../history/transaction-columns.js";
 import { isRefused } from "../model/answer.js";
 import { builtInName, declares, type Model } from "../model/model.js";
 import { createModel, MODEL_NAMES, type ModelName } from "../model/models.js";
@@ -63,7 +64,10 @@ export function choose(history: History, choice: ModelChoice): Chosen {
 
 /** Why the model cannot check this history, or null if it can. */
 function problemOf(history: History, model: Model<unknown>): string | null {
-  const { names, f: fs, values, value, count } = columnsOf(history);
+  const { names, f: fs, values, value, count, transactions } = columnsOf(history);
+  if (transactions?.txnInvoked.includes(NOT_INVOKED) === true) {
+    return "a model needs the invocation of each transaction (leave out --model to check their isolation)";
+  }
 
   // For registers it is enough that every cas has two arguments, which the columns show quickly.
   if (isRegisterModel(model) && names.every((f) => declares(model, f))) {

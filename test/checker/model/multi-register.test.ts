@@ -68,6 +68,23 @@ test.each([
   },
 );
 
+test.each([0, 1000])("without invocations, completions %i ns apart prove no stale read", (gap) => {
+  const steps = [
+    ["w", "y", 1],
+    ["w", "y", 2],
+    ["r", "y", 1],
+  ];
+  const completions = steps.map((step, process) => ({
+    process,
+    type: "ok",
+    f: "txn",
+    value: [step],
+    time: gap * process,
+  }));
+  const { status, because } = checkHistory(completions, { model: "multi-register" }).verdict;
+  expect([status, because]).toEqual(["unknown", expect.stringContaining("needs the invocation")]);
+});
+
 test("a violation names --initial only if its proof rests on the initial value", () => {
   const listNotes = (...lines: string[]) => checkHistory(lines.join("\n")).notes;
   expect(listNotes(read(7), write(7))).toMatchInlineSnapshot(`
