@@ -1,19 +1,25 @@
 /**
  * Registers that are read or written together are linearizable exactly if their operations are
  * strictly serializable as transactions. This file puts that question to the isolation checker,
- * which then takes turns with the search of the model.
+ * which takes turns with the search of the model, or replaces it on a long history.
  */
 
+import { sumBy } from "es-toolkit";
 import { prepareStrictCheck, STEPS_MAX } from "./check-isolation.js";
 import { shownOperation } from "./counterexample/counterexample.js";
 import { nameAnomaly } from "./counterexample/describe-anomaly.js";
-import { readingNothing } from "./history/initial.js";
-import type { Operation } from "./history/operation.js";
+import type { Json } from "./history/event.js";
+import { nameKeys, readingNothing } from "./history/initial.js";
+import type { History, Operation } from "./history/operation.js";
+import { columnsOf } from "./history/operation-columns.js";
+import type { TxnHistory } from "./history/transaction-columns.js";
 import { fromRegisterSteps } from "./history/transactions.js";
 import type { ExplainedAnomaly } from "./isolation/details.js";
 import type { Counterexample } from "./linearizability/details.js";
+import type { KeyResult } from "./linearizability/key-check.js";
 import type { SecondCheck } from "./linearizability/object-key.js";
-import type { Model } from "./model/model.js";
+import { isSameValue } from "./model/answer.js";
+import { builtInName, type Model } from "./model/model.js";
 
 /** One step of the model's search takes about as long as this many of the isolation checker. */
 const MODEL_STEP_COST = 100;
@@ -29,10 +35,60 @@ export function checkAsTransactions(
 ): SecondCheck | null {
   if (registers === undefined) return null;
   const transactions = fromRegisterSteps(operations, (op) => registers.listSteps(op));
-  if (transactions === null) return null;
+  const translated = transactions && applyInitial(transactions, registers.initial);
+  return translated && createCheck(translated, operations);
+}
 
-  const values = Object.fromEntries(registers.initial);
-  const check = prepareStrictCheck(readingNothing(transactions, { kind: "by key", values }));
+/**
+ * Puts the same question to a whole history of `multi-register`, whose transactions the reader has
+ * stored already. Unlike the search, this needs no object for each operation, and a million of those
+ * take gigabytes. Returns null if it gives no answer in about one step for each operation.
+ */
+export function decideAsTransactions(
+  model: Model<unknown>,
+  history: History,
+  stepsMax: number,
+): KeyResult | null {
+  const { transactions, count } = columnsOf(history);
+  if (builtInName(model) !== "multi-register") return null;
+  if (transactions?.workload !== "rw-register" || transactions.problemCount > 0) return null;
+
+  const translated = applyInitial(transactions, model.registers!.initial);
+  if (translated === null) return null;
+
+  const check = createCheck(translated, history.operations);
+  const found = check(Math.min(count, stepsMax));
+  if (found === "unknown") return null;
+
+  const isRelevant = (op: Operation): boolean =>
+    op.type === "ok" || (op.type === "info" && model.effect(op) !== "read");
+  return {
+    key: null,
+    operations: sumBy(history.operations, (op) => Number(isRelevant(op))),
+    answer: found === "valid" ? "valid" : "invalid",
+    steps: 0,
+    reached: 0,
+    isOutOfMemory: false,
+    counterexample: found === "valid" ? null : found,
+  };
+}
+
+/**
+ * Makes each read of an initial value return nothing. `withInitial` may have done that already. If
+ * it has used other values, the result is null.
+ */
+function applyInitial(history: TxnHistory, initial: ReadonlyMap<string, Json>): TxnHistory | null {
+  if (history.initialValue === undefined) {
+    return readingNothing(history, { kind: "by key", values: Object.fromEntries(initial) });
+  }
+
+  const isSame = (name: string, key: number): boolean =>
+    isSameValue(history.initialValue!(key), initial.get(name) ?? null);
+  return nameKeys(history).every(isSame) ? history : null;
+}
+
+function createCheck(transactions: TxnHistory, operations: readonly Operation[]): SecondCheck {
+  const check = prepareStrictCheck(transactions);
   let stepsMax = 0;
 
   return (modelSteps) => {

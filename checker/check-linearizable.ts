@@ -11,6 +11,7 @@
  * `run/tested.ts`.
  */
 
+import { decideAsTransactions } from "./check-as-transactions.js";
 import { createKeyChecks } from "./check-keys.js";
 import type { History } from "./history/operation.js";
 import { columnsOf, withChanges } from "./history/operation-columns.js";
@@ -78,6 +79,20 @@ export function checkLinearizable(
   }
 
   const { model } = chosen;
+  const conclude = (results: readonly KeyResult[]): CheckResult<LinearizabilityDetails> => {
+    const verdict = mergeResults({ model: model.name, results, stepsMax, problem: null });
+    if (verdict.status !== "invalid") return verdict;
+
+    const shown = verdict.details.counterexamples.filter(({ operations }) => operations.length > 0);
+    return { ...verdict, findings: shown.map((example) => showCounterexample(example, history)) };
+  };
+
+  const avoidsSearch = columnsOf(history).count > SHORT_HISTORY && options.order !== true;
+  const decided = avoidsSearch ? decideAsTransactions(model, history, stepsMax) : null;
+  if (decided !== null) {
+    return conclude([options.explain === false ? { ...decided, counterexample: null } : decided]);
+  }
+
   const search = (one: typeof model) =>
     searchKeys(createKeyChecks(one, history, options.initial), stepsMax);
   const { checks, abandoned } = search(model);
@@ -100,21 +115,14 @@ export function checkLinearizable(
     ...(options.order === true && check.answer === "valid" && { order: check.findOrder(stepsMax) }),
     counterexample: explained.has(check) && budget.left > 0 ? check.explain(budget, history) : null,
   }));
-  const verdict = mergeResults({
-    model: model.name,
-    results: [...results, ...abandoned],
-    stepsMax,
-    problem: null,
-  });
-  if (verdict.status !== "invalid") return verdict;
-
-  const shown = verdict.details.counterexamples.filter(({ operations }) => operations.length > 0);
-  return { ...verdict, findings: shown.map((example) => showCounterexample(example, history)) };
+  return conclude([...results, ...abandoned]);
 }
 
 const hasViolation = (checks: readonly KeyCheck[]): boolean =>
   checks.some(({ answer }) => answer === "invalid");
 
+/** Up to so many operations the search is quick, and it explains a violation in the model's terms. */
+const SHORT_HISTORY = 10_000;
 /**
  * If the verdict took fewer steps than this, its counterexample follows without a visible delay.
  */

@@ -112,7 +112,8 @@ function findTransactions(history: History): TxnHistory | null {
   return transactionsOf(history) ?? fromRegisterSteps(history.operations, parseMicroOperations);
 }
 
-const nameKeys = (history: TxnHistory): string[] =>
+/** The name of each key, by its number. */
+export const nameKeys = (history: TxnHistory): string[] =>
   Array.from({ length: history.keys }, (_, key) => nameKey(history.keyName(key)));
 
 /** The initial values by key. Keys without one are left out. */
