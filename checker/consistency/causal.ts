@@ -48,8 +48,8 @@ interface Rival {
 }
 
 /**
- * Calls `visit` with the last rival in each session of each read, until it returns a violation. A
- * read of the initial value must have no rival.
+ * Calls `visit` with the rivals of each read, until it returns a violation. A rival in the past of
+ * another one may be left out. A read of the initial value must have no rival.
  */
 function visitRivals(
   sessions: Sessions,
@@ -69,13 +69,18 @@ function visitRivals(
     if (writer === IS_WRITE) continue;
 
     const known = writer === FROM_INITIAL ? EMPTY : pasts[writer]!;
-    clocks.visitLast(writes(sessions.key[read]!), { past: pasts[read]!, known }, (rival) => {
-      finding =
-        writer === FROM_INITIAL
-          ? overwrittenInitial(sessions, read, rival)
-          : visit({ read, writer, rival, followsWriter: clocks.contains(pasts[rival]!, writer) });
-      return finding !== HOLDS;
-    });
+    clocks.visitLatest(
+      writes(sessions.key[read]!),
+      { past: pasts[read]!, known },
+      pasts,
+      (rival) => {
+        finding =
+          writer === FROM_INITIAL
+            ? overwrittenInitial(sessions, read, rival)
+            : visit({ read, writer, rival, followsWriter: clocks.contains(pasts[rival]!, writer) });
+        return finding !== HOLDS;
+      },
+    );
     if (finding === HOLDS && clocks.isExhausted) return OUT_OF_BUDGET;
   }
   return finding;

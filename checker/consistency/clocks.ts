@@ -33,8 +33,11 @@ export interface Difference {
   readonly known: Clock;
 }
 
+/** Nodes that are numbered session by session. */
+type Numbering = Pick<Sessions, "start" | "session">;
+
 export class Clocks {
-  readonly #sessions: Sessions;
+  readonly #sessions: Numbering;
   readonly #budget: StepBudget;
   /** A branch is WIDTH consecutive numbers: the places of its branches, or in a leaf the entries. */
   readonly #entries = new Ints(4 * WIDTH);
@@ -46,14 +49,15 @@ export class Clocks {
   readonly #drafts: Int32Array;
 
   /** Each visited entry is charged to `budget`. */
-  constructor(sessions: Sessions, budget: StepBudget) {
+  constructor(sessions: Numbering, budget: StepBudget) {
+    const count = sessions.start.length - 1;
     this.#sessions = sessions;
     this.#budget = budget;
-    this.#branchSteps = Math.min(WIDTH, sessions.processes.length);
+    this.#branchSteps = Math.min(WIDTH, count);
     this.#entries.length = WIDTH;
 
     let levels = 1;
-    while (WIDTH ** levels < sessions.processes.length) levels++;
+    while (WIDTH ** levels < count) levels++;
     this.#rootShift = BITS * (levels - 1);
     this.#drafts = new Int32Array(WIDTH * levels);
   }
@@ -145,7 +149,7 @@ export class Clocks {
     { past, known }: Difference,
     visit: (node: number) => boolean | void,
   ): boolean {
-    const { start, processes } = this.#sessions;
+    const { start } = this.#sessions;
     const entries = this.#entries.buffer;
 
     // `nodes[low]` to `nodes[high - 1]` are those of the sessions below this branch.
@@ -172,7 +176,7 @@ export class Clocks {
           continue;
         }
 
-        const nextSession = Math.min(processes.length, session + (1 << shift));
+        const nextSession = Math.min(start.length - 1, session + (1 << shift));
         const to = countBelow(nodes, start[nextSession]!, low, end);
         end = countBelow(nodes, start[session]!, low, to);
         if (end < to && descend(seen, skipped, shift - BITS, session, end, to)) return true;
@@ -180,6 +184,36 @@ export class Clocks {
       return false;
     };
     return past !== known && descend(past, known, this.#rootShift, 0, 0, nodes.length);
+  }
+
+  /**
+   * Like `visitLast`, but also leaves out the past of each node that it has visited. `pasts` has the
+   * clock of each node.
+   *
+   * A new session knows nothing, so its clock differs from others in every session that there has
+   * been. A few nodes of the latest sessions stand for nearly all of those.
+   */
+  visitLatest(
+    nodes: Int32Array,
+    { past, known }: Difference,
+    pasts: Int32Array,
+    visit: (node: number) => boolean | void,
+  ): void {
+    const { session, start } = this.#sessions;
+    let covered = known;
+    let left = nodes;
+    let last = 0;
+    const keep = (node: number): boolean => {
+      last = node;
+      return true;
+    };
+
+    this.temporarily(() => {
+      while (this.visitLast(left, { past, known: covered }, keep) && visit(last) !== true) {
+        covered = this.merge(covered, pasts[last]!);
+        left = left.subarray(0, countBelow(left, start[session[last]!]!));
+      }
+    });
   }
 
   /** Stores a copy of the branch at `source[from]`, and returns its place. */

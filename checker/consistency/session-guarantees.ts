@@ -202,16 +202,9 @@ export const checkWritesFollowReads = (sessions: Sessions, budget: StepBudget): 
     const writer = sessions.writer[read]!;
     if (writer === IS_WRITE) continue;
 
-    // What an earlier read had to see precedes its value, so one such read stands for its past.
-    const ofKey = reads(sessions.key[read]!);
-    const past = pasts[read]!;
-    let known = EMPTY;
-    clocks.visitLast(ofKey, { past, known }, (earlier) => {
-      known = pasts[earlier]!;
-      return true;
-    });
-
-    clocks.visitLast(ofKey, { past, known }, (earlier) => {
+    // What an earlier read had to see precedes its value, so such a read stands for its past.
+    const everything = { past: pasts[read]!, known: EMPTY };
+    clocks.visitLatest(reads(sessions.key[read]!), everything, pasts, (earlier) => {
       const write = sessions.writer[earlier]!;
       if (writer === FROM_INITIAL) missed ??= { read, write };
       else if (write !== writer) addEdge(edges, write, writer, read);

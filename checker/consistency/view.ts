@@ -124,10 +124,13 @@ class View {
     }
 
     const target = countBelow(this.#nodes, writer);
-    clocks.visitLast(ofKey, { past, known: this.#pasts[target]! }, (write) => {
-      if (write === writer || clocks.contains(this.#pasts[target]!, write)) return;
-      this.#extend(target, clocks.including(given(write), write));
-    });
+    const precede = (write: number): boolean => {
+      if (write !== writer) this.#extend(target, clocks.including(given(write), write));
+      return write !== writer;
+    };
+
+    // The search begins anew after each write, whose past may have thousands of the others.
+    while (clocks.visitLast(ofKey, { past, known: this.#pasts[target]! }, precede));
     return true;
   }
 }

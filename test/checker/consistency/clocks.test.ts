@@ -64,3 +64,23 @@ test("clocks that share their branches answer like plain sets of nodes", () => {
   });
   expect(visits).toBeGreaterThan(rounds(200));
 });
+
+test("a node in the past of a visited one is left out, and any other is not", () => {
+  const sessions = createSessions(1000);
+  const clocks = new Clocks(sessions, { steps: 0, stepsMax: Infinity });
+  const nodes = Int32Array.from(sessions.session.keys());
+
+  // One session stands outside of the chain.
+  const lonely = sessions.start[500]!;
+  let past = EMPTY;
+  const pasts = nodes.map((node) => {
+    if (sessions.session[node] === sessions.session[lonely]) return clocks.including(EMPTY, node);
+    past = clocks.including(past, node);
+    return past;
+  });
+
+  const visited: number[] = [];
+  const difference = { past: clocks.including(past, lonely), known: EMPTY };
+  clocks.visitLatest(nodes, difference, pasts, (node) => void visited.push(node));
+  expect(visited).toEqual([nodes.length - 1, lonely]);
+});
