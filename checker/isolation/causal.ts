@@ -12,14 +12,14 @@
  *   too large.
  */
 
+import { countBelow } from "../base/lists.js";
+import { type Clock, Clocks, EMPTY } from "../consistency/clocks.js";
 import { type Digraph, EdgeList, topological } from "../graph/digraph.js";
+import { groupRows, pickRows } from "../history/int-columns.js";
 import { type Committed, OPEN_END } from "./committed.js";
-import { addGivenOrder, linksOf, sortedBy } from "./given-order.js";
+import { addGivenOrder, linksOf } from "./given-order.js";
 import type { Order } from "./levels.js";
 import type { Requirements } from "./requirements.js";
-
-/** Maximum size of all vector clocks together: half a gigabyte. */
-const CLOCKS_MAX = 2 ** 27;
 
 /**
  * Adds everything that causality requires. Returns false if that would take more than `workMax`
@@ -39,12 +39,8 @@ export const requireCausal = (
   found.between = (writer, reader) =>
     pathBetween(graph, writer, reader).filter((node) => node < committed.txns);
 
-  const chains = order === null ? null : chainsOf(committed);
-  if (chains === null || chains.count * graph.nodes > CLOCKS_MAX) {
-    return passSets(committed, graph, sequence, found, workMax);
-  }
-  passClocks(committed, graph, sequence, chains, found);
-  return true;
+  if (order !== null && passClocks(committed, graph, sequence, found)) return true;
+  return passSets(committed, graph, sequence, found, workMax);
 };
 
 /**
@@ -80,209 +76,108 @@ const visibilityGraph = (committed: Committed, order: Order): Digraph => {
 
 /**
  * A chain is a series of transactions such that whoever sees one of them also sees the earlier
- * ones. Each process is a chain, and so is each transaction with an unknown outcome.
+ * ones. Each process is a chain, and so is each transaction with an unknown outcome. The *ranks*
+ * number the transactions chain by chain.
  */
 interface Chains {
-  readonly count: number;
-  /** The chain of each transaction. */
-  readonly of: Int32Array;
-  /** The position of each transaction in its chain, from 1. */
-  readonly place: Int32Array;
+  /** Chain c has the ranks from `start[c]` up to `start[c + 1]`. */
+  readonly start: Int32Array;
+  readonly chainOfRank: Int32Array;
+  readonly txnOfRank: Int32Array;
+  readonly rankOfTxn: Int32Array;
 }
 
 const chainsOf = ({ txns, process, ended }: Committed): Chains => {
-  const of = new Int32Array(txns);
-  const place = new Int32Array(txns);
+  const chainOfTxn = new Int32Array(txns);
   const known = new Map<number, number>();
-  const length: number[] = [];
+  let count = 0;
   for (let txn = 0; txn < txns; txn++) {
-    let chain = ended[txn] === OPEN_END ? undefined : known.get(process[txn]!);
-    if (chain === undefined) {
-      chain = length.length;
-      length.push(0);
-      // A transaction with an unknown outcome may take effect later, so it does not precede the
-      // others of its process.
-      if (ended[txn] !== OPEN_END) known.set(process[txn]!, chain);
-    }
-    of[txn] = chain;
-    place[txn] = ++length[chain]!;
+    // A transaction with an unknown outcome may take effect later, so it does not precede the
+    // others of its process.
+    const isOpen = ended[txn] === OPEN_END;
+    chainOfTxn[txn] = (isOpen ? undefined : known.get(process[txn]!)) ?? count++;
+    if (!isOpen) known.set(process[txn]!, chainOfTxn[txn]!);
   }
-  return { count: length.length, of, place };
+
+  const { start, rows } = groupRows(chainOfTxn, count);
+  const rankOfTxn = new Int32Array(txns);
+  for (let rank = 0; rank < txns; rank++) rankOfTxn[rows[rank]!] = rank;
+  return { start, chainOfRank: pickRows(chainOfTxn, rows), txnOfRank: rows, rankOfTxn };
+};
+
+/** The versions of each key, with the ranks of their writers ascending. Key k begins at `versionStart[k]`. */
+const sortVersions = (
+  { versionStart, versionWriter, writeStart, writeKey, writeVersion }: Committed,
+  { txnOfRank }: Chains,
+): { readonly versions: Int32Array; readonly ranks: Int32Array } => {
+  const versions = new Int32Array(versionWriter.length);
+  const ranks = new Int32Array(versionWriter.length);
+  const next = versionStart.slice();
+  for (let rank = 0; rank < txnOfRank.length; rank++) {
+    const txn = txnOfRank[rank]!;
+    for (let i = writeStart[txn]!; i < writeStart[txn + 1]!; i++) {
+      const at = next[writeKey[i]!]!++;
+      versions[at] = writeVersion[i]!;
+      ranks[at] = rank;
+    }
+  }
+  return { versions, ranks };
 };
 
 /**
- * Computes a vector clock for each node, and requires the versions that a reader can see. The entry
- * `clocks[node * count + chain]` is the number of transactions of the chain that the node sees.
+ * Computes a vector clock for each node, and requires the versions that a reader can see. Returns
+ * false if the clocks would take too much memory.
  */
 const passClocks = (
   committed: Committed,
   { start, to, nodes }: Digraph,
   sequence: Int32Array,
-  chains: Chains,
   found: Requirements,
-): void => {
-  const { txns, cumulative, readStart, readKey, readWriter } = committed;
-  const { versionStart, writeStart, writeKey, writeVersion } = committed;
-  const { count, of, place } = chains;
-  const clocks = new Int32Array(nodes * count);
-  const next = nextInChains(sequence, chains);
+): boolean => {
+  const { txns, cumulative, readStart, readKey, readWriter, versionStart, writeStart } = committed;
+  const chains = chainsOf(committed);
+  const { rankOfTxn } = chains;
+  const { versions, ranks } = sortVersions(committed, chains);
+  const clocks = new Clocks(
+    { start: chains.start, session: chains.chainOfRank },
+    { steps: 0, stepsMax: Infinity },
+  );
 
-  // For each transaction, a position of the sequence before which it sees every transaction.
-  const seesAllBefore = new Int32Array(txns);
+  // The writers that each node sees, with itself.
+  const ofNode = new Int32Array(nodes);
+  const ofRank = new Int32Array(txns);
 
-  // The versions of each key so far, and the positions of their writers in the sequence. Those of
-  // key k lie from `versionStart[k]` up to `end[k]`. Usually only the last few matter to a read.
-  const written = new Int32Array(writeVersion.length);
-  const writtenAt = new Int32Array(writeVersion.length);
-  const end = versionStart.slice();
-  let runs: Runs | null = null;
+  const requireVisible = (reader: number, read: number, past: Clock): void => {
+    const first = versionStart[readKey[read]!]!;
+    const writers = ranks.subarray(first, versionStart[readKey[read]! + 1]);
 
-  for (let at = 0; at < nodes; at++) {
-    const node = sequence[at]!;
-    const clock = node * count;
-
-    // Merge the clocks of the predecessors.
-    for (let edge = start[node]!; edge < start[node + 1]!; edge++) {
-      const before = to[edge]!;
-      if (before < txns && clocks[clock + of[before]!]! >= place[before]!) continue;
-      const other = before * count;
-      for (let chain = 0; chain < count; chain++) {
-        const seen = clocks[other + chain]!;
-        if (seen > clocks[clock + chain]!) clocks[clock + chain] = seen;
-      }
-    }
-    if (node >= txns) continue;
-
-    // Require every visible version of each key that the transaction read.
-    for (let read = readStart[node]!; read < readStart[node + 1]!; read++) {
-      const key = readKey[read]!;
-
-      // Scan the latest versions of the key, at most as many as there are chains. Versions that the
-      // writer of the returned version sees are skipped, because they precede it anyway.
-      const writer = cumulative ? -1 : readWriter[read]!;
-      const since = writer < 0 ? 0 : seesAllBefore[writer]!;
-      const first = Math.max(versionStart[key]!, end[key]! - count);
-      let i = end[key]! - 1;
-      for (; i >= first && writtenAt[i]! >= since; i--) {
-        const other = sequence[writtenAt[i]!]!;
-        const chain = of[other]!;
-        if (place[other]! > clocks[clock + chain]!) continue;
-        if (writer >= 0 && place[other]! <= clocks[writer * count + chain]!) continue;
-        found.require(written[i]!, node, read);
-      }
-      const isScanComplete = i >= first || first === versionStart[key];
-      if (isScanComplete) continue;
-
-      // There are more versions than chains, and only the last visible one of each chain matters.
-      runs ??= runsOf(committed, chains);
-      for (let run = runs.ofKey[key]!; run < runs.ofKey[key + 1]!; run++) {
-        const chain = runs.chain[run]!;
-        const last = lastUpTo(
-          runs.place,
-          runs.start[run]!,
-          runs.start[run + 1]!,
-          clocks[clock + chain]!,
-        );
-        if (last < 0) continue;
-        const isSeenByWriter = writer >= 0 && runs.place[last]! <= clocks[writer * count + chain]!;
-        if (isSeenByWriter) continue;
-        found.require(runs.version[last]!, node, read);
-      }
-    }
-
-    // Record the transaction and its writes for those that follow.
-    clocks[clock + of[node]!] = place[node]!;
-    let until = at;
-    for (let chain = 0; chain < count; chain++) {
-      const firstUnseen = next.position[next.start[chain]! + clocks[clock + chain]!]!;
-      until = Math.min(until, firstUnseen);
-    }
-    seesAllBefore[node] = until;
-    for (let i = writeStart[node]!; i < writeStart[node + 1]!; i++) {
-      const last = end[writeKey[i]!]!++;
-      written[last] = writeVersion[i]!;
-      writtenAt[last] = at;
-    }
-  }
-};
-
-/**
- * Lists the positions in the sequence chain by chain. `position[start[c] + n]` is the position of
- * the transaction that follows the first n of chain c, or the length of the sequence if none does.
- */
-const nextInChains = (
-  sequence: Int32Array,
-  { count, of, place }: Chains,
-): { start: Int32Array; position: Int32Array } => {
-  const start = new Int32Array(count + 1);
-  for (const chain of of) start[chain + 1]!++;
-  for (let chain = 0; chain < count; chain++) start[chain + 1]! += start[chain]! + 1;
-  const position = new Int32Array(start[count]!).fill(sequence.length);
-  for (let at = 0; at < sequence.length; at++) {
-    const txn = sequence[at]!;
-    if (txn < of.length) position[start[of[txn]!]! + place[txn]! - 1] = at;
-  }
-  return { start, position };
-};
-
-/** The versions of each key, grouped into runs by the chains of their writers. */
-interface Runs {
-  readonly version: Int32Array;
-  /** The position of each version's writer in its chain. */
-  readonly place: Int32Array;
-  /** The runs of key k are ofKey[k] .. ofKey[k + 1] - 1. */
-  readonly ofKey: Int32Array;
-  /** Run r consists of `version[start[r]]` to `version[start[r + 1] - 1]`. */
-  readonly start: readonly number[];
-  /** The chain of each run. */
-  readonly chain: readonly number[];
-}
-
-const runsOf = (committed: Committed, { of, place }: Chains): Runs => {
-  const { keys, versionStart, versionWriter, writeStart, writeKey, writeVersion } = committed;
-  const version = new Int32Array(versionWriter.length);
-  const next = versionStart.slice();
-  for (const txn of sortedBy(of)) {
-    for (let i = writeStart[txn]!; i < writeStart[txn + 1]!; i++) {
-      version[next[writeKey[i]!]!++] = writeVersion[i]!;
-    }
-  }
-
-  const ofKey = new Int32Array(keys + 1);
-  const start: number[] = [];
-  const chain: number[] = [];
-  for (let key = 0; key < keys; key++) {
-    for (let at = versionStart[key]!; at < versionStart[key + 1]!; at++) {
-      const writerChain = of[versionWriter[version[at]!]!]!;
-      if (at > versionStart[key]! && writerChain === chain.at(-1)) continue;
-      start.push(at);
-      chain.push(writerChain);
-    }
-    ofKey[key + 1] = start.length;
-  }
-
-  start.push(version.length);
-  return {
-    version,
-    place: version.map((runVersion) => place[versionWriter[runVersion]!]!),
-    ofKey,
-    start,
-    chain,
+    // What the writer of the returned version sees precedes that version anyway.
+    const writer = cumulative ? -1 : readWriter[read]!;
+    const known = writer < 0 ? EMPTY : ofNode[writer]!;
+    clocks.visitLatest(writers, { past, known }, ofRank, (rank) => {
+      // A transaction may append to a list several times. Its last version stands for the others.
+      found.require(versions[first + countBelow(writers, rank + 1) - 1]!, reader, read);
+    });
   };
-};
 
-/**
- * The index of the last number up to `limit` in an ascending part of an array; -1 if there is none.
- */
-const lastUpTo = (numbers: Int32Array, start: number, end: number, limit: number): number => {
-  let low = start;
-  let high = end;
-  while (low < high) {
-    const middle = (low + high) >> 1;
-    if (numbers[middle]! <= limit) low = middle + 1;
-    else high = middle;
+  for (const node of sequence) {
+    let past = EMPTY;
+    for (let edge = start[node]!; edge < start[node + 1]!; edge++) {
+      past = clocks.merge(past, ofNode[to[edge]!]!);
+    }
+
+    if (node < txns) {
+      for (let read = readStart[node]!; read < readStart[node + 1]!; read++) {
+        requireVisible(node, read, past);
+      }
+      if (writeStart[node]! < writeStart[node + 1]!)
+        past = clocks.including(past, rankOfTxn[node]!);
+      ofRank[rankOfTxn[node]!] = past;
+    }
+    ofNode[node] = past;
+    if (clocks.isExhausted) return false;
   }
-  return low > start ? low - 1 : -1;
+  return true;
 };
 
 /** A set of versions is a mask of this many bits. */
