@@ -4,7 +4,7 @@
  * AWDIT (PLDI 2025), only the last visible write of each session to a key is compared.
  */
 
-import { Clocks, EMPTY } from "./clocks.js";
+import { type Clock, Clocks, EDGES_MAX, EMPTY } from "./clocks.js";
 import { addEdge, sortTopologically } from "./cycle.js";
 import {
   createCycleViolation,
@@ -48,7 +48,7 @@ interface Rival {
 }
 
 /**
- * Calls `visit` with the rivals of each read, until it returns a violation. A rival in the past of
+ * Calls `visit` with the rivals of each read, until it returns anything but `HOLDS`. A rival in the past of
  * another one may be left out. A read of the initial value must have no rival.
  */
 function visitRivals(
@@ -62,24 +62,26 @@ function visitRivals(
   if (pasts === null) return OUT_OF_BUDGET;
 
   const writes = groupByKey(sessions, "writes");
+  const pastOf = (node: number): Clock => pasts[node]!;
   let finding = HOLDS;
   for (let i = 0; i < topological.length && finding === HOLDS; i++) {
     const read = topological[i]!;
     const writer = sessions.writer[read]!;
     if (writer === IS_WRITE) continue;
 
-    const known = writer === FROM_INITIAL ? EMPTY : pasts[writer]!;
-    clocks.visitLatest(
-      writes(sessions.key[read]!),
-      { past: pasts[read]!, known },
-      pasts,
-      (rival) => {
-        finding =
-          writer === FROM_INITIAL
-            ? overwrittenInitial(sessions, read, rival)
-            : visit({ read, writer, rival, followsWriter: clocks.contains(pasts[rival]!, writer) });
-        return finding !== HOLDS;
-      },
+    const visitRival = (rival: number): boolean => {
+      finding =
+        writer === FROM_INITIAL
+          ? overwrittenInitial(sessions, read, rival)
+          : visit({ read, writer, rival, followsWriter: clocks.contains(pastOf(rival), writer) });
+      return finding !== HOLDS;
+    };
+    const difference = {
+      past: pastOf(read),
+      known: writer === FROM_INITIAL ? EMPTY : pastOf(writer),
+    };
+    clocks.temporarily(() =>
+      clocks.visitLatest(writes(sessions.key[read]!), difference, pastOf, visitRival),
     );
     if (finding === HOLDS && clocks.isExhausted) return OUT_OF_BUDGET;
   }
@@ -95,7 +97,7 @@ export const checkCausalConvergence = (sessions: Sessions, budget: StepBudget): 
   // A write that is visible to a read must precede the write that the read returned.
   const finding = visitRivals(sessions, found.nodes, budget, ({ read, writer, rival }) => {
     addEdge(edges, rival, writer, read);
-    return HOLDS;
+    return edges.from.length > EDGES_MAX ? OUT_OF_BUDGET : HOLDS;
   });
   if (finding !== HOLDS) return finding;
 

@@ -26,6 +26,13 @@ const BITS = 4;
 const WIDTH = 1 << BITS;
 /** This many entries take 400 MB. */
 const ENTRIES_MAX = 1e8;
+/**
+ * A check gives up when its visits have led to so many edges, which take about a gigabyte. That happens
+ * if thousands of sessions each write without having seen the others.
+ */
+export const EDGES_MAX = 3e7;
+/** The factor by which the visits of `visitLatest` grow from one pause to the next. */
+const PAUSE_GROWTH = 1.25;
 
 /** The nodes that one clock contains, and another one does not. */
 export interface Difference {
@@ -187,33 +194,37 @@ export class Clocks {
   }
 
   /**
-   * Like `visitLast`, but also leaves out the past of each node that it has visited. `pasts` has the
-   * clock of each node.
+   * Like `visitLast`, but may leave out nodes in the past of one that it has visited. It creates
+   * clocks, which the caller can free with `temporarily`.
    *
    * A new session knows nothing, so its clock differs from others in every session that there has
-   * been. A few nodes of the latest sessions stand for nearly all of those.
+   * been. A few nodes of the latest sessions mostly stand for all of those.
    */
   visitLatest(
     nodes: Int32Array,
     { past, known }: Difference,
-    pasts: Int32Array,
+    pastOf: (node: number) => Clock,
     visit: (node: number) => boolean | void,
   ): void {
     const { session, start } = this.#sessions;
     let covered = known;
     let left = nodes;
-    let last = 0;
-    const keep = (node: number): boolean => {
-      last = node;
+    let visits = 0;
+    let nextPause = 1;
+    let isStopped = false;
+
+    // To leave out a past, the search pauses and descends anew. Where that does not help, it does so
+    // ever more rarely.
+    const visitUntilPause = (node: number): boolean => {
+      isStopped = visit(node) === true;
+      if (++visits < nextPause) return isStopped;
+
+      nextPause = Math.ceil(PAUSE_GROWTH * visits);
+      covered = this.merge(covered, pastOf(node));
+      left = left.subarray(0, countBelow(left, start[session[node]!]!));
       return true;
     };
-
-    this.temporarily(() => {
-      while (this.visitLast(left, { past, known: covered }, keep) && visit(last) !== true) {
-        covered = this.merge(covered, pasts[last]!);
-        left = left.subarray(0, countBelow(left, start[session[last]!]!));
-      }
-    });
+    while (this.visitLast(left, { past, known: covered }, visitUntilPause)) if (isStopped) return;
   }
 
   /** Stores a copy of the branch at `source[from]`, and returns its place. */

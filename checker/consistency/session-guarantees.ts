@@ -13,7 +13,7 @@
 
 import { countBelow } from "../base/lists.js";
 import { clientOf } from "../history/operation.js";
-import { type Clock, Clocks, EMPTY } from "./clocks.js";
+import { type Clock, Clocks, EDGES_MAX, EMPTY } from "./clocks.js";
 import { addEdge, BY_SESSION, createEdges, type EdgeList, sortTopologically } from "./cycle.js";
 import {
   createCycleViolation,
@@ -198,18 +198,22 @@ export const checkWritesFollowReads = (sessions: Sessions, budget: StepBudget): 
   if (pasts === null) return OUT_OF_BUDGET;
 
   const reads = groupByKey(sessions, "reads");
+  const pastOf = (node: number): Clock => pasts[node]!;
   for (const read of causal.found.nodes) {
     const writer = sessions.writer[read]!;
     if (writer === IS_WRITE) continue;
 
     // What an earlier read had to see precedes its value, so such a read stands for its past.
-    const everything = { past: pasts[read]!, known: EMPTY };
-    clocks.visitLatest(reads(sessions.key[read]!), everything, pasts, (earlier) => {
+    const follow = (earlier: number): void => {
       const write = sessions.writer[earlier]!;
       if (writer === FROM_INITIAL) missed ??= { read, write };
       else if (write !== writer) addEdge(edges, write, writer, read);
-    });
-    if (clocks.isExhausted) return OUT_OF_BUDGET;
+    };
+    const everything = { past: pastOf(read), known: EMPTY };
+    clocks.temporarily(() =>
+      clocks.visitLatest(reads(sessions.key[read]!), everything, pastOf, follow),
+    );
+    if (clocks.isExhausted || edges.from.length > EDGES_MAX) return OUT_OF_BUDGET;
   }
   return checkConstraints(sessions, "writes-follow-reads", { edges, missed });
 };

@@ -128,7 +128,11 @@ const explainUnknown = (
 ): string | null => {
   const { ambiguous, unwritten, reads } = sessions;
   if (found.kind === "undecidable") return `Not decided: ${found.why}.`;
-  if (found.kind === "budget") return `Not decided within the budget of ${budget.stepsMax} steps.`;
+  if (found.kind === "budget") {
+    return budget.steps > budget.stepsMax
+      ? `Not decided within the budget of ${budget.stepsMax} steps.`
+      : "Not decided within the limit of memory (more steps would not help).";
+  }
   if (ambiguous > 0) {
     return `No violation found, but ${ambiguous} of ${reads + ambiguous + unwritten.length} reads are ambiguous (values must be written once per key).`;
   }

@@ -124,13 +124,11 @@ class View {
     }
 
     const target = countBelow(this.#nodes, writer);
-    const precede = (write: number): boolean => {
-      if (write !== writer) this.#extend(target, clocks.including(given(write), write));
-      return write !== writer;
-    };
-
-    // The search begins anew after each write, whose past may have thousands of the others.
-    while (clocks.visitLast(ofKey, { past, known: this.#pasts[target]! }, precede));
+    const findKnown = (): Clock => this.#pasts[target]!;
+    clocks.visitLatest(ofKey, { past, known: findKnown() }, findKnown, (write) => {
+      if (write === writer || clocks.contains(findKnown(), write)) return;
+      this.#extend(target, clocks.including(given(write), write));
+    });
     return true;
   }
 }

@@ -29,6 +29,10 @@ export class EdgeList {
     this.#to = new Int32Array(expected + SPARE_EDGES);
   }
 
+  get length(): number {
+    return this.#count;
+  }
+
   /** Ignores edges from a node to itself. */
   add(from: number, to: number): void {
     if (from === to) return;

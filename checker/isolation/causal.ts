@@ -13,7 +13,7 @@
  */
 
 import { countBelow } from "../base/lists.js";
-import { type Clock, Clocks, EMPTY } from "../consistency/clocks.js";
+import { type Clock, Clocks, EDGES_MAX, EMPTY } from "../consistency/clocks.js";
 import { type Digraph, EdgeList, topological } from "../graph/digraph.js";
 import { groupRows, pickRows } from "../history/int-columns.js";
 import { type Committed, OPEN_END } from "./committed.js";
@@ -126,7 +126,7 @@ const sortVersions = (
 
 /**
  * Computes a vector clock for each node, and requires the versions that a reader can see. Returns
- * false if the clocks would take too much memory.
+ * false if the clocks or the edges would take too much memory.
  */
 const passClocks = (
   committed: Committed,
@@ -145,7 +145,7 @@ const passClocks = (
 
   // The writers that each node sees, with itself.
   const ofNode = new Int32Array(nodes);
-  const ofRank = new Int32Array(txns);
+  const pastOf = (rank: number): Clock => ofNode[chains.txnOfRank[rank]!]!;
 
   const requireVisible = (reader: number, read: number, past: Clock): void => {
     const first = versionStart[readKey[read]!]!;
@@ -154,7 +154,7 @@ const passClocks = (
     // What the writer of the returned version sees precedes that version anyway.
     const writer = cumulative ? -1 : readWriter[read]!;
     const known = writer < 0 ? EMPTY : ofNode[writer]!;
-    clocks.visitLatest(writers, { past, known }, ofRank, (rank) => {
+    clocks.visitLatest(writers, { past, known }, pastOf, (rank) => {
       // A transaction may append to a list several times. Its last version stands for the others.
       found.require(versions[first + countBelow(writers, rank + 1) - 1]!, reader, read);
     });
@@ -168,14 +168,13 @@ const passClocks = (
 
     if (node < txns) {
       for (let read = readStart[node]!; read < readStart[node + 1]!; read++) {
-        requireVisible(node, read, past);
+        clocks.temporarily(() => requireVisible(node, read, past));
       }
-      if (writeStart[node]! < writeStart[node + 1]!)
-        past = clocks.including(past, rankOfTxn[node]!);
-      ofRank[rankOfTxn[node]!] = past;
+      const hasWrites = writeStart[node]! < writeStart[node + 1]!;
+      if (hasWrites) past = clocks.including(past, rankOfTxn[node]!);
     }
     ofNode[node] = past;
-    if (clocks.isExhausted) return false;
+    if (clocks.isExhausted || found.edges.length > EDGES_MAX) return false;
   }
   return true;
 };

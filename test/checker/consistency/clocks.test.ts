@@ -81,6 +81,11 @@ test("a node in the past of a visited one is left out, and any other is not", ()
 
   const visited: number[] = [];
   const difference = { past: clocks.including(past, lonely), known: EMPTY };
-  clocks.visitLatest(nodes, difference, pasts, (node) => void visited.push(node));
+  clocks.visitLatest(
+    nodes,
+    difference,
+    (node) => pasts[node]!,
+    (node) => void visited.push(node),
+  );
   expect(visited).toEqual([nodes.length - 1, lonely]);
 });

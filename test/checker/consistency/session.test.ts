@@ -353,3 +353,21 @@ test.each(SESSION_GUARANTEES)(
     expect(Math.min(tally.valid, tally.invalid + tally.unknown)).toBeGreaterThan(rounds(5));
   },
 );
+
+test.each(["writes-follow-reads", "causal", "causal-convergence", "causal-memory"] as const)(
+  "%s: eight times the sessions take less than sixteen times the steps",
+  (name) => {
+    // One session writes x before it has read anything, as after a timeout. Another one knows all that
+    // came before, and then reads that write.
+    const countSteps = (pairs: number): number => {
+      const lines = Array.from({ length: pairs }, (_, i) => [
+        `wx${2 * i + 1}`,
+        `rx${i === 0 ? "_" : 2 * i} rx${2 * i + 1} wx${2 * i + 2}`,
+      ]);
+      const { status, details } = checkSession(sessions(...lines.flat()), name);
+      expect(status).toBe("valid");
+      return details.steps;
+    };
+    expect(countSteps(1600) / countSteps(200)).toBeLessThan(16);
+  },
+);
