@@ -182,7 +182,7 @@ const passClocks = (
 /** A set of versions is a mask of this many bits. */
 const SET_BITS = 32;
 
-/** Does the work of `passClocks` with sets of versions. Returns false if that exceeds `workMax`. */
+/** Does the work of `passClocks` with sets of versions. Returns false if that exceeds `workMax` or the memory. */
 const passSets = (
   committed: Committed,
   { start, to, nodes }: Digraph,
@@ -240,6 +240,7 @@ const passSets = (
       sets[node] = set;
     }
     if (found.contradiction !== null) break;
+    if (found.edges.length > EDGES_MAX) return false;
   }
   return true;
 };
