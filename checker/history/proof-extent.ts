@@ -9,7 +9,9 @@ export interface ProofExtent {
   readonly to: number;
 }
 
-export const locateProof = (proof: readonly Operation[]): ProofExtent => ({
+export const locateProof = (
+  proof: readonly Pick<Operation, "invoked" | "completed">[],
+): ProofExtent => ({
   operations: proof.length,
   from: proof.reduce((first, { invoked }) => Math.min(first, invoked), Infinity),
   to: proof.reduce((last, { invoked, completed }) => Math.max(last, completed ?? invoked), 0),

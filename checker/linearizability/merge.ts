@@ -3,6 +3,7 @@
 import { sumBy } from "es-toolkit";
 import type { RemainingSteps } from "../base/minimize.js";
 import { formatCount } from "../base/text.js";
+import { locateProof } from "../history/proof-extent.js";
 import type { CheckResult, Validity } from "../verdict.js";
 import type { Counterexample, LinearizabilityDetails } from "./details.js";
 import type { KeyCheck, KeyResult } from "./key-check.js";
@@ -15,6 +16,8 @@ export const ROUND_STEPS = 1000;
 export const EXPLAINED_MAX = 10;
 /** More names of keys would only make the verdict large. */
 const LISTED_MAX = 100;
+/** Nobody reads a longer counterexample, and no page can draw it. */
+const SHOWN_MAX = 1000;
 /** Reading an operation takes about as long as this many steps of a search. */
 const STEPS_PER_OPERATION = 12;
 /** Enough to find a minimal counterexample in a short history: a fraction of a second. */
@@ -52,7 +55,8 @@ export function mergeResults({
   const counterexamples = invalid
     .flatMap(({ counterexample }) => counterexample ?? [])
     .sort((a, b) => a.operations.length - b.operations.length)
-    .slice(0, EXPLAINED_MAX);
+    .slice(0, EXPLAINED_MAX)
+    .map(limitOperations);
   const orders = results.flatMap(({ key, order }) => (order === undefined ? [] : [{ key, order }]));
   const events = counterexamples.flatMap(({ operations }) =>
     operations.flatMap(({ invoked, completed }) =>
@@ -87,6 +91,16 @@ export function mergeResults({
       ...(orders.length === 0 ? {} : { orders }),
     },
   };
+}
+
+/** A counterexample that could not be shrunk may have most of the history. Its end stands for it. */
+function limitOperations(example: Counterexample): Counterexample {
+  if (example.operations.length <= SHOWN_MAX) return example;
+
+  const operations = example.operations.slice(-SHOWN_MAX);
+  const causes = example.causes?.filter((invoked) => invoked >= operations[0]!.invoked);
+  const { wholeProof = locateProof(example.operations) } = example;
+  return { ...example, operations, ...(causes && { causes }), wholeProof };
 }
 
 const listKeys = (results: readonly KeyResult[]): string[] =>
