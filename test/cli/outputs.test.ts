@@ -14,7 +14,7 @@ import { execa } from "execa";
 import { beforeAll, expect, test } from "vitest";
 import { listOwnFiles } from "../../nemesis/host/files.js";
 import { longTest } from "../support/long-tests.js";
-import { freshDir, kvtest, kvtestHere, program } from "./kvtest.js";
+import { dropProgress, freshDir, kvtest, kvtestHere, program } from "./kvtest.js";
 import { readResultFiles } from "./suite-results.js";
 
 /** A stale read, so that the refusal has to win over exit code 1. */
@@ -71,7 +71,7 @@ async function expectRefusal(
   const before = readAll(dir);
   const { exitCode, stdout, stderr } = await run();
   expect([exitCode, stdout], stderr).toEqual([254, ""]);
-  expect(stderr.replaceAll(/\S*[./]\S*\w/g, "<file>")).toMatchInlineSnapshot(`
+  expect(dropProgress(stderr).replaceAll(/\S*[./]\S*\w/g, "<file>")).toMatchInlineSnapshot(`
     "kvtest: cannot write <file>:
       it would replace <file>, which is an input of this command (expected another file)"
   `);
