@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { detectPackageManager, installCommand } from "../../src/cluster/packages.js";
 import type { EnvironmentCheck } from "../../src/setup/doctor/check-environment.js";
 import { hideFolders, hideNumbers, linesWith } from "../support/wording.js";
-import { freshDir, program } from "./kvtest.js";
+import { dropProgress, freshDir, program } from "./kvtest.js";
 
 interface DoctorReport {
   readonly healthy: boolean;
@@ -195,7 +195,7 @@ test("--db-bin without any program is refused, also if the definition lists none
     reject: false,
   });
   expect(result.exitCode, result.stderr).toBe(254);
-  expect(hideFolders(result.stderr)).toMatchInlineSnapshot(`
+  expect(hideFolders(dropProgress(result.stderr))).toMatchInlineSnapshot(`
   "kvtest: this machine cannot run the test:
     --db-bin <dir>: expected a directory with the programs of mine, but it has none"
 `);
