@@ -48,8 +48,8 @@ interface Rival {
 }
 
 /**
- * Calls `visit` with the rivals of each read, until it returns anything but `HOLDS`. A rival in the past of
- * another one may be left out. A read of the initial value must have no rival.
+ * Calls `visit` with the rivals of each read, until it returns anything but `HOLDS`. A rival in the
+ * past of another one may be left out. A read of the initial value must have no rival.
  */
 function visitRivals(
   sessions: Sessions,

@@ -16,7 +16,7 @@ export const ROUND_STEPS = 1000;
 export const EXPLAINED_MAX = 10;
 /** More names of keys would only make the verdict large. */
 const LISTED_MAX = 100;
-/** Nobody reads a longer counterexample, and no page can draw it. */
+/** A counterexample with more operations is cut, so that the verdict and the report stay small. */
 const SHOWN_MAX = 1000;
 /** Reading an operation takes about as long as this many steps of a search. */
 const STEPS_PER_OPERATION = 12;

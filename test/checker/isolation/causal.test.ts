@@ -48,6 +48,24 @@ test.each([
   },
 );
 
+test("a list must have an append that only the writer of its last element has seen", () => {
+  const events = [
+    ...runAlone(0, [
+      ["append", "x", 1],
+      ["append", "y", 1],
+    ]),
+    ...runAlone(1, [
+      ["r", "y", [1]],
+      ["append", "x", 2],
+    ]),
+  ];
+  const decideAfterReading = (x: number[]): string =>
+    decideCausal([...events, ...runAlone(2, [["r", "x", x]])], "list-append");
+
+  expect(decideAfterReading([1, 2])).toBe("holds");
+  expect(decideAfterReading([2])).toBe("violated");
+});
+
 longTest("a stale read is found behind 15,000 processes that each have seen the one before", () => {
   const COUNT = 15_000;
   const chain = Array.from({ length: COUNT }, (_, i) =>
