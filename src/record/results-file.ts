@@ -208,13 +208,9 @@ export function openResultsFile<Line extends ResultsLine>(
   };
 
   const found = part && findUnfinished<Line>(out, name, part);
-  const isSameSearch =
-    found?.header.seed === seed && findOtherSearch(found.header, wanted) === null;
-  const change = isSameSearch
-    ? findChangeBeforeGoingOn(found.header.program!, wanted.program!)
-    : null;
-  const earlier = isSameSearch && change === null ? found : null;
-  if (change !== null) note(`the results in ${found!.dir} are not continued: ${change}`);
+  const obstacle = found && findObstacle(found.header, wanted);
+  const earlier = obstacle === null ? found : null;
+  if (found && obstacle) note(`the results in ${found.dir} are not continued: ${obstacle}`);
   if (earlier !== null) note(`continuing the results in ${earlier.dir}`);
   const id = `${formatRunId(startedAt)}-${nameFolder(name, part ?? WHOLE)}`;
   const dir = earlier?.dir ?? join(out, createDirectory(out, id));
@@ -223,6 +219,15 @@ export function openResultsFile<Line extends ResultsLine>(
   const append = openResults(join(dir, RESULTS_FILE));
   if (earlier === null) append(header);
   return { dir, header, earlier, append, finish: () => append({ kind: "end" }) };
+}
+
+/** Says why a command cannot go on with unfinished results, or returns null if it can. */
+function findObstacle(found: ResultsHeader, wanted: ResultsHeader): string | null {
+  const other =
+    findOtherSearch(found, wanted) ?? describeDifference("the seed", found.seed, wanted.seed);
+  return other === null
+    ? findChangeBeforeGoingOn(found.program!, wanted.program!)
+    : `they have ${other}`;
 }
 
 /** The end of the name of a part's folder. */
@@ -251,16 +256,17 @@ export const findDifference = (a: ResultsHeader, b: ResultsHeader): string | nul
   findOtherSearch(a, b) ?? (a.program && b.program ? compareParts(a.program, b.program) : null);
 
 function findOtherSearch(a: ResultsHeader, b: ResultsHeader): string | null {
-  const differ = (what: string, one: unknown, other: unknown): string | null =>
-    isDeepStrictEqual(one, other) ? null : `${what} ${String(one)}, not ${String(other)}`;
   const listNames = ({ tests }: ResultsHeader) => tests.map(({ name }) => name);
   return (
-    differ("kvtest", a.version, b.version) ??
-    differ("number of parts", a.part.count, b.part.count) ??
-    differ("options", a.options.join(" "), b.options.join(" ")) ??
-    differ("tests", listNames(a), listNames(b))
+    describeDifference("kvtest", a.version, b.version) ??
+    describeDifference("number of parts", a.part.count, b.part.count) ??
+    describeDifference("options", a.options.join(" "), b.options.join(" ")) ??
+    describeDifference("tests", listNames(a), listNames(b))
   );
 }
+
+const describeDifference = (what: string, one: unknown, other: unknown): string | null =>
+  isDeepStrictEqual(one, other) ? null : `${what} ${String(one)}, not ${String(other)}`;
 
 /**
  * Returns a function that appends a line. Half a line, as a killed process may have left, is

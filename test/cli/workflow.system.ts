@@ -26,7 +26,7 @@ test.runIf(HAS_NAMESPACES).each([
     how: "in the project",
     line: /^npm pack.*\n.*npm install.*$/m,
     step: /^npm ci$/,
-    files: [...FILES, "kvtest-1.1.0.tgz", "package-lock.json", "package.json"],
+    files: [...FILES, "kvtest-1.2.0.tgz", "package-lock.json", "package.json"],
   },
 ])(
   "installed $how, the workflow of init passes in a fresh clone, without the folder of kvtest",
@@ -66,7 +66,7 @@ test.runIf(HAS_NAMESPACES).each([
     )!;
     await shell(`cd kvtest
     ${install}
-    cp kvtest-1.1.0.tgz ~ && cd ~/my-store
+    cp kvtest-1.2.0.tgz ~ && cd ~/my-store
     npx kvtest init --nodes 1 --start "node store.mjs {host} {port} {ports.peers}" --write "curl localhost/set -d '{\\"key\\":\\"a\\",\\"value\\":\\"b\\"}'" --read "curl localhost/get?key=a"
     # All trials would take minutes, and this store keeps its data in memory.
     sed -i 's/^run: { /&trials: no fault, /; s/rate: [0-9]*/rate: 100/' kvtest.config.yaml
@@ -86,7 +86,7 @@ test.runIf(HAS_NAMESPACES).each([
       expect.stringContaining("logs-may-have-secrets"),
     ]);
     await shell(
-      ["cd elsewhere/clone", "KVTEST_PACKAGE=~/kvtest-1.1.0.tgz", ...commands].join("\n"),
+      ["cd elsewhere/clone", "KVTEST_PACKAGE=~/kvtest-1.2.0.tgz", ...commands].join("\n"),
     );
     expect(readFileSync(join(home, "elsewhere/clone/kvtest.xml"), "utf8")).toContain(
       'failures="0"',

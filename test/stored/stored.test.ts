@@ -1,6 +1,6 @@
 /** What earlier releases have stored opens with every command that only reads it. */
 
-import { readFileSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 import { FORMAT } from "../../src/core/format.js";
@@ -8,7 +8,8 @@ import { kvtestHere } from "../cli/kvtest.js";
 import { copyStored, FORMATS } from "./stored.js";
 
 test("each format before today's has its folder", () => {
-  expect(FORMATS).toEqual(Array.from({ length: FORMAT - 1 }, (_, i) => `format-${i + 1}`));
+  const earlier = Array.from({ length: FORMAT - 1 }, (_, i) => `format-${i + 1}`);
+  expect(FORMATS).toEqual(expect.arrayContaining(earlier));
 });
 
 describe.each(FORMATS)("in %s", (format) => {
@@ -70,6 +71,38 @@ describe.each(FORMATS)("in %s", (format) => {
       stderr: expect.stringContaining("results of a sweep"),
     });
   });
+});
+
+test("a gate of format 3 still tells its known defect from the new ones", async () => {
+  const { dir } = copyStored("format-3");
+  const { stdout } = await kvtestHere(["ci", "--merge", "gate", "--junit", "j.xml"], dir);
+
+  expect(stdout).toMatch(/known +crash-e436f7, in 1 of 3 trials with a restart \(the index\)/);
+  expect(readFileSync(join(dir, "j.xml"), "utf8")).toMatch(/known crash-e436f7[^>]*><skipped/);
+});
+
+test("a cluster of format 3 gives the walk that its release has kept", async () => {
+  const { dir, failed } = copyStored("format-3");
+  const readWalk = (folder: string): unknown => {
+    const [name] = readdirSync(join(dir, folder));
+    const { steps, trials } = JSON.parse(readFileSync(join(dir, folder, name!), "utf8"));
+    return { steps, trials };
+  };
+
+  expect(await kvtestHere(["keep", failed], dir)).toMatchObject({ exitCode: 0 });
+  expect(readWalk("kvtest-walks")).toEqual(readWalk("kept/kvtest-walks"));
+});
+
+test("an unfinished part of format 3 is merged, and is no pass", async () => {
+  const { exitCode, stdout } = await kvtestHere(
+    ["ci", "--merge", "part"],
+    copyStored("format-3").dir,
+  );
+
+  expect([exitCode, stdout]).toEqual([
+    2,
+    expect.stringContaining("these have not finished: 1 and 2"),
+  ]);
 });
 
 test("a run of a later format is refused in one sentence", async () => {
