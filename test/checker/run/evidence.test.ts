@@ -73,6 +73,20 @@ const lose = (before: readonly Line[] = [], starvedShare = 0) => ({
   ],
 });
 
+const REVERTED = note("reverted");
+
+test("a reply in a new form excuses a hang only if it came after the faults had ended", () => {
+  const reply = note("excused", { reason: "unknown-reply", example: "HTTP 202" });
+
+  expect(judge(lose([...REVERTED, ...reply]))).toMatch(/^unknown: .*answered writes in a new form/);
+  expect(judge(lose([...reply, ...REVERTED]))).toMatch(/^invalid/);
+});
+
+test("no other excuse after the faults excuses a hang", () => {
+  const reply = note("excused", { reason: "error-reply", example: "HTTP 200: no leader" });
+  expect(judge(lose([...REVERTED, ...reply]))).toMatch(/^invalid/);
+});
+
 test("a node that mostly waited for a processor is not accused", () => {
   expect(judge(lose([], 0.8))).toMatch(/^unknown: .*waited for a processor for 80 % of that time/);
   expect(judge(lose([], 0.3))).toMatch(/^invalid/);

@@ -98,6 +98,25 @@ test("a committed offset beyond all commits is an error if readers miss a messag
   expect(kinds(...before, pollFromCommitted(2))).toEqual(["committed-too-far"]);
 });
 
+test("a committed offset is checked although other polls have none, and before any commit", () => {
+  const sends = [send(0, 1, 0), send(0, 2, 1)];
+  expect(kinds(...sends, pollFromCommitted(1))).toEqual(["committed-too-far"]);
+  expect(kinds(...sends, pollFromCommitted(0))).toEqual([]);
+  expect(kinds(...sends, pollFromCommitted(1), poll(1, 0))).toEqual(["committed-too-far"]);
+});
+
+test("a poll that begins later does not explain a committed offset", () => {
+  const sends = [send(0, 1, 0), send(0, 2, 1)];
+  const readBoth = poll(1, 0, [0, 1], [1, 2]);
+  expect(kinds(...sends, pollFromCommitted(2), readBoth)).toEqual(["committed-too-far"]);
+  expect(kinds(...sends, readBoth, pollFromCommitted(2))).toEqual([]);
+});
+
+test("the final replay commits nothing", () => {
+  const read = [send(0, 1, 0), send(0, 2, 1), replay(1, [0, 1], [1, 2])];
+  expect(kinds(...read, pollFromCommitted(2))).toEqual(["committed-too-far"]);
+});
+
 /** Sends and polls of one log that sometimes returns wrong offsets or skips messages. */
 const LOGS = drawn((draws, shorten) => {
   const errorRate = draws() < 0.5 ? 0 : 0.15;
