@@ -4,17 +4,8 @@ import { join } from "node:path";
 import { execa } from "execa";
 import { describe, expect, test } from "vitest";
 import { keepSettled, listTrialRecords } from "../../src/record/records.js";
-import {
-  type CommandResult,
-  isDecided,
-  isInvalid,
-  kvtest,
-  kvtestHere,
-  listProcesses,
-  program,
-  repeatUntil,
-  until,
-} from "./kvtest.js";
+import { repeatIfBusy } from "../support/repeat-if-busy.js";
+import { type CommandResult, kvtest, kvtestHere, listProcesses, program, until } from "./kvtest.js";
 import { askKvtest } from "./resident.js";
 import { project } from "./suite-project.js";
 import { readResultFiles } from "./suite-results.js";
@@ -45,10 +36,8 @@ describe.skipIf(!hasPython)("an HTTP store written in Python", () => {
   test("passes with partitions and killed nodes", async () => {
     const dir = project(suite("", tests));
     // On a busy machine, too few operations may succeed in these two seconds.
-    const { exitCode, stdout, stderr } = await repeatUntil<CommandResult>(
-      isDecided,
-      async (seed) => askKvtest(["ci", "--junit", "out/junit.xml", "--seed", String(seed)], dir),
-      1,
+    const { exitCode, stdout, stderr } = await repeatIfBusy<CommandResult>(async (seed) =>
+      askKvtest(["ci", "--junit", "out/junit.xml", "--seed", String(seed)], dir),
     );
     expect(exitCode, stdout.slice(stdout.indexOf(" killed")) + stderr).toBe(0);
     expect(stdout).toContain("2 passed (seed");
@@ -69,14 +58,10 @@ describe.skipIf(!hasPython)("an HTTP store written in Python", () => {
     );
     const summary = join(dir, "summary.md");
     const github = { GITHUB_ACTIONS: "true", GITHUB_STEP_SUMMARY: summary };
-    const ended = await repeatUntil(
-      isInvalid,
-      (seed) => {
-        const words = [program, "ci", "--junit", "junit.xml", "--seed", String(seed)];
-        return execa(process.execPath, words, { cwd: dir, env: github, reject: false });
-      },
-      1,
-    );
+    const ended = await repeatIfBusy((seed) => {
+      const words = [program, "ci", "--junit", "junit.xml", "--seed", String(seed)];
+      return execa(process.execPath, words, { cwd: dir, env: github, reject: false });
+    });
     expect(ended.exitCode).toBe(1);
     expect(ended.stdout).toContain("FAIL     reads");
     expect(ended.stdout).toMatch(

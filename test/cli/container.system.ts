@@ -8,7 +8,8 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { nameOwnImage } from "../../src/cluster/container/own-image.js";
 import { copyPrograms } from "../database/build-image.js";
-import { isDecided, listProcesses, repeatUntil, repoRoot, until } from "./kvtest.js";
+import { repeatIfBusy } from "../support/repeat-if-busy.js";
+import { listProcesses, repoRoot, until } from "./kvtest.js";
 import { createLaptop, INIT } from "./laptop.js";
 
 const PROGRAMS =
@@ -66,7 +67,7 @@ test("the reference store needs no container", async () => {
 test("a violation has its exit code, and results that belong to the user", async () => {
   const line =
     'READS=local kvtest run --container --json --out ../results --time-limit 2 --faults "at 0.5s isolate n2 for 1s"';
-  const { exitCode, stdout, stderr } = await repeatUntil(isDecided, async () => shell(line), 1);
+  const { exitCode, stdout, stderr } = await repeatIfBusy(async () => shell(line));
   expect(exitCode, stderr).toBe(1);
   expect(stderr).not.toMatch(/no file boundary|stand in/);
 
@@ -86,7 +87,7 @@ test("in a terminal, an answer gives consent and a pass has colours", async () =
     });
     return running;
   };
-  const { exitCode, stdout } = await repeatUntil(isDecided, run, 1);
+  const { exitCode, stdout } = await repeatIfBusy(run);
   expect(exitCode, stdout).toBe(0);
   expect(stdout).toMatch(/\[[\d;]+mVALID/);
 });

@@ -4,15 +4,8 @@ import { execa } from "execa";
 import { expect, test } from "vitest";
 import { parse } from "yaml";
 import { findExecutable } from "../../nemesis/host/run-program.js";
-import {
-  freshDir,
-  isDecided,
-  isInvalid,
-  listProcesses,
-  program,
-  repeatUntil,
-  repoRoot,
-} from "./kvtest.js";
+import { repeatIfBusy } from "../support/repeat-if-busy.js";
+import { freshDir, listProcesses, program, repoRoot } from "./kvtest.js";
 import { HAS_NAMESPACES } from "./ordinary-user.js";
 import { askKvtest, askKvtestAsUser } from "./resident.js";
 
@@ -56,10 +49,8 @@ test.runIf(HAS_NAMESPACES)(
     expect(readFileSync(join(dir, ".github/workflows/kvtest.yml"), "utf8")).toContain(
       "run: kvtest ci kvtest.config.yaml",
     );
-    const run = await repeatUntil(
-      isInvalid,
-      async (seed) => askKvtestAsUser(["run", ...SHORT, "--verbose", "--seed", String(seed)], dir),
-      1,
+    const run = await repeatIfBusy(async (seed) =>
+      askKvtestAsUser(["run", ...SHORT, "--verbose", "--seed", String(seed)], dir),
     );
     expect([run.exitCode, run.stdout], run.stderr).toEqual([
       1,
@@ -117,10 +108,8 @@ test("a correct store with a second port, a join flag and failing followers pass
     clientNodes: "leader",
     writeNodes: "leader",
   });
-  const run = await repeatUntil(
-    isDecided,
-    async (seed) => askKvtest(["run", ...SHORT, "--seed", String(seed)], dir),
-    1,
+  const run = await repeatIfBusy(async (seed) =>
+    askKvtest(["run", ...SHORT, "--seed", String(seed)], dir),
   );
   expect(run.exitCode, run.stdout + run.stderr).toBe(0);
   expect(readFileSync(join(dir, "runs/latest/history.jsonl"), "utf8")).not.toMatch(
@@ -262,10 +251,8 @@ test("a router in front of the nodes gets all clients", async () => {
   ]);
   expect(init.stdout).toContain("failover: not tested, because the definition sends all writes");
   expect(init.stderr).not.toContain("measuring the failover");
-  const run = await repeatUntil(
-    isDecided,
-    async () => askKvtest(["run", "--time-limit", "1", "--json"], dir),
-    1,
+  const run = await repeatIfBusy(async () =>
+    askKvtest(["run", "--time-limit", "1", "--json"], dir),
   );
   expect([run.exitCode, run.stdout], run.stderr).toEqual([
     0,

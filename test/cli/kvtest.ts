@@ -3,10 +3,9 @@
 import { execFileSync } from "node:child_process";
 import { mkdtempSync } from "node:fs";
 import { tmpdir } from "node:os";
-import { join, relative } from "node:path";
+import { join } from "node:path";
 import { fileURLToPath } from "node:url";
 import { execa } from "execa";
-import { expect } from "vitest";
 import * as Program from "../../src/cli/program.js";
 import { type CommandResult, captureCommand } from "./capture-command.js";
 
@@ -76,39 +75,6 @@ export function listProcesses(dir: string): readonly string[] {
 const SOCKET_COVERS = /kvtest table\/machine\S* overlay \S+/g;
 /** Its other mounts may name them too. Its own folder and its command still show whose it is. */
 const MOUNT_TABLE = /(kvtest-files \S+) .* (--wd=)/g;
-
-/** Attempts with real clusters before an expected result counts as missing. */
-const RUNS_MAX = 4;
-
-/**
- * Repeats a run with the next seed until it has the wanted result, and returns the last run if none
- * has. Use it for effects that a busy machine can hide, such as a fault that takes effect or
- * operations that overlap. Never use it to retry a correct database that was found invalid.
- */
-export async function repeatUntil<T>(
-  isWanted: (result: T) => boolean,
-  run: (seed: number) => Promise<T>,
-  firstSeed: number,
-): Promise<T> {
-  for (let seed = firstSeed; ; seed++) {
-    const result = await run(seed);
-    if (isWanted(result) || seed === firstSeed + RUNS_MAX - 1) return result;
-    reportRepetition(`the run with seed ${seed} did not have the wanted result`);
-  }
-}
-
-/** Every test that tries again says so with this line, which `.ci/run` lists at its end. */
-export function reportRepetition(why: string): void {
-  const { testPath = "", currentTestName = "" } = expect.getState();
-  // `npm test` does not show the console of a test that passes.
-  process.stderr.write(`REPEATED ${relative(repoRoot, testPath)} > ${currentTestName}: ${why}\n`);
-}
-
-/** The verdict is valid or invalid, not unknown. */
-export const isDecided = ({ exitCode }: { readonly exitCode?: number | undefined }): boolean =>
-  exitCode !== 2;
-export const isInvalid = ({ exitCode }: { readonly exitCode?: number | undefined }): boolean =>
-  exitCode === 1;
 
 /** Polls for a condition. The timeout is only for hangs; its error contains the last value. */
 export async function until<T>(

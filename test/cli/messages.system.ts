@@ -5,14 +5,8 @@ import { isErrorOf } from "../../checker/history/outcome.js";
 import { readMessages } from "../../src/directory/run-directory.js";
 import { runTest } from "../../src/index.js";
 import { PROBE_PREFIX } from "../../src/run/prober.js";
-import {
-  type CommandResult,
-  freshDir,
-  isInvalid,
-  kvtestHere,
-  listProcesses,
-  repeatUntil,
-} from "./kvtest.js";
+import { repeatIfBusy } from "../support/repeat-if-busy.js";
+import { type CommandResult, freshDir, kvtestHere, listProcesses } from "./kvtest.js";
 import { askKvtest } from "./resident.js";
 
 const dir = freshDir();
@@ -20,8 +14,7 @@ afterAll(() => expect(listProcesses(dir)).toEqual([]));
 
 /** Asynchronous replication with reads from followers: stale reads appear quickly. */
 const run = (out: string): Promise<CommandResult> =>
-  repeatUntil(
-    isInvalid,
+  repeatIfBusy(
     async (seed) =>
       askKvtest(
         `run --nodes 3 --mode leader --read-from any --write-quorum 0 --replication-delay 100..300 --workload unique-register --time-limit 1500ms --rate 100 --seed ${seed} --quiet --out ${out}`.split(

@@ -15,7 +15,7 @@ import { beforeAll, describe, expect, test } from "vitest";
 import { readConfig } from "../../src/directory/run-directory.js";
 import { longTest } from "../support/long-tests.js";
 import { hideFolders, lastLine } from "../support/wording.js";
-import { freshDir, isInvalid, kvtestHere, repeatUntil } from "./kvtest.js";
+import { freshDir, kvtestHere } from "./kvtest.js";
 
 const home = freshDir();
 /** The unmodified directory of a run with a violation. */
@@ -42,9 +42,8 @@ beforeAll(async () => {
     "1",
     "--json",
   ];
-  const run = async (seed: number) =>
-    kvtestHere([...flags, "--seed", String(seed), "--out", join(home, "a")]);
-  const ended = await repeatUntil(isInvalid, run, 1);
+  const ended = await kvtestHere([...flags, "--seed", "1", "--out", join(home, "a")]);
+  expect(ended.exitCode, ended.stderr).toBe(1);
   original = (JSON.parse(ended.stdout) as { dir: string }).dir;
 });
 

@@ -6,8 +6,9 @@ import { cpSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { stringify } from "yaml";
-import { freshDir, isDecided, listProcesses, repeatUntil } from "../cli/kvtest.js";
+import { freshDir, listProcesses } from "../cli/kvtest.js";
 import { askKvtest } from "../cli/resident.js";
+import { repeatIfBusy } from "../support/repeat-if-busy.js";
 
 async function runStore(more: object) {
   const dir = freshDir();
@@ -29,10 +30,8 @@ async function runStore(more: object) {
     "--rate",
     "50",
   ];
-  const result = await repeatUntil(
-    isDecided,
-    async (seed) => askKvtest([...args, "--seed", String(seed)], dir),
-    1,
+  const result = await repeatIfBusy(async (seed) =>
+    askKvtest([...args, "--seed", String(seed)], dir),
   );
   expect(listProcesses(dir)).toEqual([]);
   return result;

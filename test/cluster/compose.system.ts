@@ -5,17 +5,10 @@ import { cpSync, readdirSync, readFileSync, rmSync, writeFileSync } from "node:f
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { findExecutable } from "../../nemesis/host/run-program.js";
-import {
-  freshDir,
-  isDecided,
-  isInvalid,
-  kvtest,
-  kvtestHere,
-  listProcesses,
-  repeatUntil,
-} from "../cli/kvtest.js";
+import { freshDir, kvtest, kvtestHere, listProcesses } from "../cli/kvtest.js";
 import { HAS_NAMESPACES, kvtestAsUser } from "../cli/ordinary-user.js";
 import { buildImage } from "../database/build-image.js";
+import { repeatIfBusy } from "../support/repeat-if-busy.js";
 import { hideFolders, linesWith } from "../support/wording.js";
 
 function copyStore(name: string): string {
@@ -25,12 +18,8 @@ function copyStore(name: string): string {
 }
 
 const RUN = ["run", "--db", "db.yaml", "--rate", "50", "--concurrency", "6", "--time-limit", "4"];
-const runIn = (dir: string, args: readonly string[], isWanted = isDecided) =>
-  repeatUntil(
-    isWanted,
-    async (seed) => kvtestAsUser([...RUN, "--seed", String(seed), ...args], dir),
-    1,
-  );
+const runIn = (dir: string, args: readonly string[]) =>
+  repeatIfBusy(async (seed) => kvtestAsUser([...RUN, "--seed", String(seed), ...args], dir));
 
 const readFiles = (dir: string, isWanted: (path: string) => boolean): Record<string, string> =>
   Object.fromEntries(
@@ -68,11 +57,7 @@ test.runIf(HAS_NAMESPACES)(
   "the same store loses writes if a setting moves its log to memory",
   async () => {
     const dir = copyStore("compose");
-    const { exitCode, stdout, stderr } = await runIn(
-      dir,
-      [...KILL, "--set", "LOG=/dev/shm/log"],
-      isInvalid,
-    );
+    const { exitCode, stdout, stderr } = await runIn(dir, [...KILL, "--set", "LOG=/dev/shm/log"]);
     expect(exitCode, stdout + stderr).toBe(1);
     expect(stdout).toMatch(/writes were lost|old values/);
     const run = join(dir, "runs/latest");
@@ -113,11 +98,10 @@ test.runIf(HAS_NAMESPACES)(
   "followers that join only once start after the leader, and their stale reads are found",
   async () => {
     const dir = copyStore("join-once");
-    const { exitCode, stdout, stderr } = await runIn(
-      dir,
-      ["--faults", "at 3s pause leader for 200ms"],
-      isInvalid,
-    );
+    const { exitCode, stdout, stderr } = await runIn(dir, [
+      "--faults",
+      "at 3s pause leader for 200ms",
+    ]);
     expect(exitCode, stdout + stderr).toBe(1);
     expect(stdout).toContain("reads returned old values");
     // The leader is the node that accepts writes.
@@ -187,7 +171,7 @@ test.runIf(HAS_NAMESPACES && hasPodman)(
     process.env["XDG_CACHE_HOME"] = cache;
     try {
       const run = async (seed: number) => kvtest([...RUN, ...KILL, "--seed", String(seed)], dir);
-      const { exitCode, stdout, stderr } = await repeatUntil(isDecided, run, 1);
+      const { exitCode, stdout, stderr } = await repeatIfBusy(run);
       expect(exitCode, stdout + stderr).toBe(0);
       expect(stderr).not.toContain("programs of this machine");
     } finally {

@@ -4,15 +4,9 @@ import { expect, test } from "vitest";
 import { listSupportedFaults } from "../../nemesis/index.js";
 import { describeProcessSupport } from "../../src/cluster/fault-support.js";
 import { startReferenceCluster } from "../../src/reference/start-cluster.js";
-import {
-  freshDir,
-  isDecided,
-  kvtest,
-  kvtestHere,
-  listProcesses,
-  repeatUntil,
-} from "../cli/kvtest.js";
+import { freshDir, kvtest, kvtestHere, listProcesses } from "../cli/kvtest.js";
 import { leaderConfig } from "../reference/server/protocol/single-node.js";
+import { repeatIfBusy } from "../support/repeat-if-busy.js";
 
 const nodes = ["n1", "n2"];
 const protocol = leaderConfig({ quorumTimeoutMs: 20_000 });
@@ -56,8 +50,7 @@ test("a run with kills is valid, and a partition is rejected before the start", 
   const out = freshDir();
   const flags = ["run", "--network", "direct", "--nodes", "3", "--time-limit", "3", "--out", out];
   const run = [...flags, "--rate", "100", "--nemesis", "kill,pause", "--json"];
-  const { exitCode, stdout } = await repeatUntil(
-    isDecided,
+  const { exitCode, stdout } = await repeatIfBusy(
     async (seed) => kvtest([...run, "--seed", String(seed)]),
     3,
   );

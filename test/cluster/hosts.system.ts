@@ -5,7 +5,8 @@ import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { explainNoNetem } from "../../nemesis/network/shared-devices.js";
 import { connectHosts } from "../../src/cluster/remote-host.js";
-import { freshDir, isDecided, repeatUntil, until } from "../cli/kvtest.js";
+import { freshDir, until } from "../cli/kvtest.js";
+import { repeatIfBusy } from "../support/repeat-if-busy.js";
 import { linesWith } from "../support/wording.js";
 import { explainNoHosts, type SshHosts, startSshHosts } from "./ssh-hosts.js";
 
@@ -42,11 +43,7 @@ test.runIf(can)(
   "a run on hosts partitions, kills and pauses nodes, fetches their logs, and leaves nothing behind",
   async () => {
     const flags = ["--nemesis", "partition,kill,pause", "--time-limit", "5", "--json"];
-    const ended = await repeatUntil(
-      isDecided,
-      async (seed) => run(...flags, "--seed", String(seed)),
-      1,
-    );
+    const ended = await repeatIfBusy(async (seed) => run(...flags, "--seed", String(seed)));
     const { exitCode, stdout, stderr } = ended;
     expect(exitCode, stderr + stdout).toBe(0);
     expect(JSON.parse(stdout)).toMatchObject({ interrupted: false });
@@ -109,20 +106,17 @@ test.runIf(can)(
       "--out",
       out,
     ];
-    const { exitCode, stdout, stderr } = await repeatUntil(
-      isDecided,
-      async (seed) =>
-        hosts.kvtest(
-          "run",
-          "--hosts",
-          names.join(","),
-          "--via",
-          hosts.via,
-          ...flags,
-          "--seed",
-          `${seed}`,
-        ),
-      1,
+    const { exitCode, stdout, stderr } = await repeatIfBusy(async (seed) =>
+      hosts.kvtest(
+        "run",
+        "--hosts",
+        names.join(","),
+        "--via",
+        hosts.via,
+        ...flags,
+        "--seed",
+        `${seed}`,
+      ),
     );
     const why = await explainNoNetem();
     expect(exitCode, stderr + stdout).toBe(why === null ? 0 : 254);

@@ -13,15 +13,9 @@ import {
 } from "../../nemesis/index.js";
 import { describeProcessSupport } from "../../src/cluster/fault-support.js";
 import { startReferenceCluster } from "../../src/reference/start-cluster.js";
-import {
-  freshDir,
-  isDecided,
-  kvtest,
-  kvtestHere,
-  listProcesses,
-  repeatUntil,
-} from "../cli/kvtest.js";
+import { freshDir, kvtest, kvtestHere, listProcesses } from "../cli/kvtest.js";
 import { leaderConfig } from "../reference/server/protocol/single-node.js";
+import { repeatIfBusy } from "../support/repeat-if-busy.js";
 
 const unavailable = await explainNoNamespaces();
 if (unavailable !== null) console.log(`skipped: clusters in network namespaces: ${unavailable}`);
@@ -100,11 +94,7 @@ test.runIf(can)(
       out,
     ];
     const run = [...flags, "--nemesis", "partition,pause", "--json"];
-    const ended = await repeatUntil(
-      isDecided,
-      async (seed) => kvtest([...run, "--seed", String(seed)]),
-      3,
-    );
+    const ended = await repeatIfBusy(async (seed) => kvtest([...run, "--seed", String(seed)]), 3);
     const { exitCode, stdout, stderr } = ended;
     expect(exitCode, stderr + stdout).toBe(0);
     expect(listProcesses(out)).toEqual([]);

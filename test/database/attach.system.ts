@@ -15,12 +15,11 @@ import {
   type CommandResult,
   dropProgress,
   freshDir,
-  isDecided,
   kvtest,
-  repeatUntil,
   repoRoot,
   until,
 } from "../cli/kvtest.js";
+import { repeatIfBusy } from "../support/repeat-if-busy.js";
 import { missingFor } from "./installed.js";
 
 const dir = freshDir();
@@ -59,7 +58,7 @@ test("consecutive runs do not see each other's data, and --node-command injects 
   const limits = ["--time-limit", "2", "--rate", "200", "--concurrency", "4", "--json"];
   for (const faults of [[], [...commands(), "--nemesis", "pause"]]) {
     const attempt = async (seed: number) => run(...faults, ...limits, "--seed", String(seed));
-    const { stdout, stderr } = await repeatUntil<CommandResult>(isDecided, attempt, 1);
+    const { stdout, stderr } = await repeatIfBusy<CommandResult>(attempt);
     const { status, because } = JSON.parse(stdout || stderr) as RunVerdict;
     expect(status, because).toBe("valid");
   }

@@ -7,15 +7,13 @@ import type { RunVerdict } from "../../checker/judge.js";
 import {
   type CommandResult,
   freshDir,
-  isDecided,
-  isInvalid,
   kvtest,
   kvtestHere,
   listProcesses,
-  repeatUntil,
   repoRoot,
 } from "../cli/kvtest.js";
 import { askKvtest } from "../cli/resident.js";
+import { repeatIfBusy } from "../support/repeat-if-busy.js";
 import { linesWith, shortenLists } from "../support/wording.js";
 
 /** Creates a folder with the definition and the program of the fixture. */
@@ -47,7 +45,7 @@ const run = async (
 test("a database that implements only transact is expected to be strictly serializable", async () => {
   const dir = createProject();
   const attempt = (seed: number) => run(dir, "--workload", "list-append", "--seed", String(seed));
-  const { status, expectedChecks, dir: folder } = await repeatUntil(isDecided, attempt, 1);
+  const { status, expectedChecks, dir: folder } = await repeatIfBusy(attempt);
   expect([status, expectedChecks]).toEqual([
     "valid",
     ["isolation", "survived", "completed", "tested"],
@@ -63,7 +61,7 @@ test("a database without conflict checks loses updates, and the run can be repea
   const dir = createProject();
   const attempt = (seed: number) =>
     run(dir, "--workload", "bank", "--set", "checks=off", "--seed", String(seed));
-  const caught = await repeatUntil(isInvalid, attempt, 1);
+  const caught = await repeatIfBusy(attempt);
   expect(caught.because).toContain("Wrong total");
   expect(caught.exitCode).toBe(1);
   const withoutDb = await kvtestHere(["run", "--like", caught.dir], dir);
@@ -155,7 +153,7 @@ test("a sweep compares the settings of a database with its own client and worklo
   const sweep = ["sweep", ...flags, ...SHORT, "--for", "0", "--runs", "1", "--json"];
   const attempt = async (seed: number) =>
     askKvtest([...sweep, "--seed", String(seed)], createProject());
-  const { stdout } = await repeatUntil(isDecided, attempt, 1);
+  const { stdout } = await repeatIfBusy(attempt);
   // With --for 0, only the best setting is tested to the end. That may be either.
   expect(JSON.parse(stdout), stdout).toMatchObject({
     settings: [{ name: "checks=on", flaws: [] }, { name: "checks=off" }],
@@ -197,10 +195,8 @@ test("the client can be a program in any language", async () => {
     "50",
     "--json",
   ];
-  const ended = await repeatUntil<CommandResult>(
-    isDecided,
-    async (seed) => askKvtest([...flags, "--seed", String(seed)], dir),
-    1,
+  const ended = await repeatIfBusy<CommandResult>(async (seed) =>
+    askKvtest([...flags, "--seed", String(seed)], dir),
   );
   expect(JSON.parse(ended.stdout || ended.stderr)).toMatchObject({
     status: "valid",

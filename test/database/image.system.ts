@@ -9,16 +9,9 @@ import { join } from "node:path";
 import { execa } from "execa";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { findExecutable } from "../../nemesis/host/run-program.js";
-import {
-  freshDir,
-  isDecided,
-  kvtest,
-  listProcesses,
-  program,
-  repeatUntil,
-  until,
-} from "../cli/kvtest.js";
+import { freshDir, kvtest, listProcesses, program, until } from "../cli/kvtest.js";
 import { runInProject } from "../run/broken-stores.js";
+import { repeatIfBusy } from "../support/repeat-if-busy.js";
 import { linesWith } from "../support/wording.js";
 import { buildImage } from "./build-image.js";
 import { missingFor } from "./installed.js";
@@ -59,7 +52,7 @@ test.skipIf(isMissing)(
     ];
     const run = (seed: number) =>
       runDatabase(seed, "--db", "valkey", "--db-image", IMAGE, ...flags);
-    const { status, because, version, dir } = await repeatUntil(isDecided, run, 1);
+    const { status, because, version, dir } = await repeatIfBusy(run);
     expect(status, because).toBe("valid");
     expect(version).toMatch(/^\d+\./);
     await expect

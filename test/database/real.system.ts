@@ -6,8 +6,9 @@
 import { existsSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
+import { findDetails } from "../../checker/checks.js";
 import { findProgram } from "../../src/cluster/installed-program.js";
-import { isDecided, isInvalid, repeatUntil } from "../cli/kvtest.js";
+import { repeatIfBusy } from "../support/repeat-if-busy.js";
 import { missingFor } from "./installed.js";
 import { runDatabase, runDatabaseAsUser, runDatabaseWithoutNamespaces } from "./run-database.js";
 
@@ -18,10 +19,8 @@ test.skipIf(missingFor("etcd"))(
   "etcd stays linearizable while its network is partitioned and nodes are killed",
   async () => {
     const flags = ["--db", "etcd", "--nemesis", "partition,kill", "--time-limit", "8"];
-    const { dir, expectedChecks, status, because, version } = await repeatUntil(
-      isDecided,
-      (seed) => runDatabaseAsUser(seed, ...flags),
-      1,
+    const { dir, expectedChecks, status, because, version } = await repeatIfBusy((seed) =>
+      runDatabaseAsUser(seed, ...flags),
     );
     expect([status, expectedChecks], because).toEqual([
       "valid",
@@ -44,10 +43,8 @@ test.skipIf(missingFor("etcd"))(
       "at 1s disk n2 full for 3s",
       ...LIGHT,
     ];
-    const { dir, status, because } = await repeatUntil(
-      isDecided,
-      (seed) => runDatabaseAsUser(seed, ...flags),
-      1,
+    const { dir, status, because } = await repeatIfBusy((seed) =>
+      runDatabaseAsUser(seed, ...flags),
     );
     expect(status, because).toBe("valid");
     expect(readFileSync(join(dir, "history.jsonl"), "utf8")).toMatch(
@@ -69,10 +66,8 @@ test.skipIf(missingFor("redis"))(
       "at 2s isolate leader for 8s; at 14s kill n1 for 1s",
       ...LIGHT,
     ];
-    const { status, because, dir } = await repeatUntil(
-      isInvalid,
-      (seed) => runDatabaseAsUser(seed, ...flags),
-      1,
+    const { status, because, dir } = await repeatIfBusy((seed) =>
+      runDatabaseAsUser(seed, ...flags),
     );
     expect([status, because]).toEqual(["invalid", expect.stringContaining("not linearizable")]);
     // Kept, because it may show the cause.
@@ -110,10 +105,8 @@ for (const [expected, run] of [
         ...LIGHT,
       ];
       const faults = ["--faults", "at 1s isolate n1 for 2s; at 5s kill n1 for 1s"];
-      const { status, because, network } = await repeatUntil(
-        isDecided,
-        (seed) => run(seed, ...flags, ...faults),
-        1,
+      const { status, because, network } = await repeatIfBusy((seed) =>
+        run(seed, ...flags, ...faults),
       );
       expect([status, network], because).toEqual(["valid", expected]);
     },
@@ -141,15 +134,16 @@ test.skipIf(missingFor("postgres"))(
         `isolation=${isolation}`,
         "--rate",
         "500",
-        "--time-limit",
-        "3",
+        "--operations",
+        "1500",
       );
+    const weak = await repeatIfBusy(runAt("repeatable-read"));
     // Write skew on rows that were returned is called G2-item.
-    const hasSkew = ({ because }: { readonly because: string }) =>
-      because.includes("Predicate write skew (not serializable)");
-    const weak = await repeatUntil(hasSkew, runAt("repeatable-read"), 1);
-    expect([weak.status, hasSkew(weak)], weak.because).toEqual(["invalid", true]);
-    const strong = await repeatUntil(isDecided, runAt("serializable"), 1);
+    expect(
+      [weak.status, findDetails(weak.verdicts, "isolation")?.anomalyTypes],
+      weak.because,
+    ).toEqual(["invalid", expect.arrayContaining(["G2"])]);
+    const strong = await repeatIfBusy(runAt("serializable"));
     expect(strong.status, strong.because).toBe("valid");
   },
 );
@@ -158,11 +152,7 @@ test.skipIf(missingFor("etcd"))(
   "transactions with scans are strictly serializable on etcd",
   async () => {
     const flags = ["--db", "etcd", "--nodes", "1", "--workload", "scan", "--time-limit", "3"];
-    const { status, because } = await repeatUntil(
-      isDecided,
-      (seed) => runDatabase(seed, ...flags),
-      1,
-    );
+    const { status, because } = await repeatIfBusy((seed) => runDatabase(seed, ...flags));
     expect(status, because).toBe("valid");
   },
 );
@@ -180,10 +170,8 @@ test.skipIf(missingFor("redis"))(
       "--nemesis",
       "rewrite-log",
     ];
-    const { status, expectedChecks, because } = await repeatUntil(
-      isDecided,
-      (seed) => runDatabase(seed, ...flags, "--time-limit", "3"),
-      1,
+    const { status, expectedChecks, because } = await repeatIfBusy((seed) =>
+      runDatabase(seed, ...flags, "--time-limit", "3"),
     );
     expect([status, expectedChecks], because).toEqual([
       "valid",
@@ -213,10 +201,8 @@ test.skipIf(missingFor("mongodb"))(
       "50",
     ];
     const faults = ["--faults", "at 2s isolate leader for 7s", "--time-limit", "10"];
-    const { status, because } = await repeatUntil(
-      isInvalid,
-      (seed) => runDatabaseAsUser(seed, ...flags, ...faults),
-      1,
+    const { status, because } = await repeatIfBusy((seed) =>
+      runDatabaseAsUser(seed, ...flags, ...faults),
     );
     expect([status, because]).toEqual(["invalid", expect.stringContaining("not linearizable")]);
   },
@@ -242,11 +228,8 @@ test.skipIf(missingFor("mysql"))(
       "--time-limit",
       "4",
     ];
-    const { status, verdicts } = await repeatUntil(
-      isInvalid,
-      (seed) =>
-        runDatabaseAsUser(seed, ...flags, ...workload, "--expect", "repeatable-read,converges"),
-      1,
+    const { status, verdicts } = await repeatIfBusy((seed) =>
+      runDatabaseAsUser(seed, ...flags, ...workload, "--expect", "repeatable-read,converges"),
     );
     const statusOf = (name: string) => verdicts.find(({ checker }) => checker === name)?.status;
     expect([status, statusOf("isolation"), statusOf("converges")]).toEqual([
@@ -261,10 +244,8 @@ test.skipIf(missingFor("redis")).each(["queue", "total-queue"])(
   "replicas that only read need not serve the updates of %s after a trial",
   async (workload) => {
     const flags = `--db redis --set failover=none,reads=any --workload ${workload} --time-limit 2`;
-    const { status, because } = await repeatUntil(
-      isDecided,
-      (seed) => runDatabase(seed, ...flags.split(" "), "--recovery-timeout", "8", ...LIGHT),
-      1,
+    const { status, because } = await repeatIfBusy((seed) =>
+      runDatabase(seed, ...flags.split(" "), "--recovery-timeout", "8", ...LIGHT),
     );
     expect(status, because).toBe("valid");
   },

@@ -6,9 +6,10 @@
 import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { freshDir, isDecided, repeatUntil } from "../cli/kvtest.js";
+import { freshDir } from "../cli/kvtest.js";
 import { HAS_NAMESPACES } from "../cli/ordinary-user.js";
 import { askKvtestAsUser } from "../cli/resident.js";
+import { repeatIfBusy } from "../support/repeat-if-busy.js";
 
 /** `edit`: changes the text of the definition. */
 function runStore(name: string, args: readonly string[], edit = (text: string) => text) {
@@ -17,11 +18,7 @@ function runStore(name: string, args: readonly string[], edit = (text: string) =
   writeFileSync(join(dir, "db.yaml"), edit(readFileSync(join(dir, "db.yaml"), "utf8")));
   const load = args.includes("--operations") ? [] : ["--time-limit", "3", "--rate", "50"];
   const run = ["run", "--db", "db.yaml", ...load, ...args];
-  return repeatUntil(
-    isDecided,
-    async (seed) => askKvtestAsUser([...run, "--seed", String(seed)], dir),
-    1,
-  );
+  return repeatIfBusy(async (seed) => askKvtestAsUser([...run, "--seed", String(seed)], dir));
 }
 
 test.runIf(HAS_NAMESPACES)(

@@ -5,8 +5,9 @@ import { join } from "node:path";
 import { execa } from "execa";
 import { expect, test } from "vitest";
 import { EDGE_CASE_NAMES } from "../../checker/edge-cases.js";
-import { freshDir, isDecided, repeatUntil, repoRoot } from "../cli/kvtest.js";
+import { freshDir, repoRoot } from "../cli/kvtest.js";
 import { askKvtest } from "../cli/resident.js";
+import { repeatIfBusy } from "../support/repeat-if-busy.js";
 
 test.each([
   ["python3 client.py {host} {port}", "true"],
@@ -29,7 +30,7 @@ test.each([
     "--faults",
     "at 0.5s kill n1 for 0.5s",
   ];
-  const correct = await repeatUntil(isDecided, async () => askKvtest(crash, dir), 1);
+  const correct = await repeatIfBusy(async () => askKvtest(crash, dir));
   expect(correct.exitCode, correct.stdout + correct.stderr).toBe(0);
   expect(read("runs/latest/history.jsonl")).toContain(JSON.stringify(EDGE_CASE_NAMES));
 

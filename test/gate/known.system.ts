@@ -1,9 +1,9 @@
 /** A suite with known defects, on a real store of one node whose bugs a test plants. */
 
-import { readFileSync, writeFileSync } from "node:fs";
+import { cpSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { expect, test } from "vitest";
-import { freshDir } from "../cli/kvtest.js";
+import { beforeAll, expect, test } from "vitest";
+import { freshDir, kvtestHere } from "../cli/kvtest.js";
 import { askKvtest } from "../cli/resident.js";
 
 const STORE = join(import.meta.dirname, "planted-store.mjs");
@@ -11,7 +11,7 @@ const STORE = join(import.meta.dirname, "planted-store.mjs");
 async function gate(
   bugs: string,
   known: string,
-  flags: readonly string[] = ["--for", "8s"],
+  flags: readonly string[] = ["--for", "0"],
   dir = freshDir(),
 ) {
   writeFileSync(
@@ -31,15 +31,14 @@ known: [${known}]
 
 const FORGETS = "{ defect: lost-writes, trigger: restart, note: no log }";
 
+/** The only gate that shows just the known defect. The tests read what it has recorded. */
+let recorded: Awaited<ReturnType<typeof gate>>;
+beforeAll(async () => {
+  recorded = await gate("forgets", FORGETS, ["--for", "0", "--junit", "j.xml", "--shard", "1/1"]);
+}, 600_000);
+
 test("a known defect fails no gate, and the terminal, JUnit and a merge show it", async () => {
-  const { dir, exitCode, stdout } = await gate("forgets", FORGETS, [
-    "--for",
-    "8s",
-    "--junit",
-    "j.xml",
-    "--shard",
-    "1/1",
-  ]);
+  const { dir, exitCode, stdout } = recorded;
 
   expect(exitCode, stdout).toBe(0);
   expect(stdout).toMatch(/known +lost-writes, in \d+ of \d+ trials? with a restart \(no log\)/);
@@ -47,15 +46,17 @@ test("a known defect fails no gate, and the terminal, JUnit and a merge show it"
   expect(readFileSync(join(dir, "j.xml"), "utf8")).toMatch(
     /known lost-writes with a restart"><skipped/,
   );
-  expect(await askKvtest(["ci", "--merge", "runs"], dir)).toMatchObject({
+  expect(await kvtestHere(["ci", "--merge", "runs"], dir)).toMatchObject({
     exitCode: 0,
     stdout: expect.stringContaining("no new defect, 1 known one"),
   });
 });
 
 test("one command keeps the walk of a known defect, which then fails at once if the defect is not accepted", async () => {
-  const { dir, stdout } = await gate("forgets", FORGETS);
-  const kept = await askKvtest(/keep it +npx kvtest (.*)/.exec(stdout)![1]!.split(" "), dir);
+  const dir = freshDir();
+  cpSync(recorded.dir, dir, { recursive: true, verbatimSymlinks: true });
+  const { stdout } = recorded;
+  const kept = await kvtestHere(/keep it +npx kvtest (.*)/.exec(stdout)![1]!.split(" "), dir);
   expect(kept.stdout, kept.stderr).toMatch(/^wrote kvtest-walks\/lost-writes-\w+\.json/);
 
   const first = ["--for", "0", "--jobs", "1", "--fail-fast"];
@@ -78,7 +79,7 @@ test("a new defect of the same name fails it, even with --fail-fast, and the gat
 });
 
 test("a pass lists all its gaps even if every cluster has shown a known defect", async () => {
-  const flags = ["--for", "4s", "--jobs", "1", "--verbose"];
+  const flags = ["--for", "0", "--jobs", "1", "--verbose"];
   const { exitCode, stdout } = await gate("drops", "{ defect: lost-writes }", flags);
 
   expect(exitCode, stdout).toBe(0);

@@ -3,8 +3,9 @@
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { RunVerdict } from "../../checker/judge.js";
-import { freshDir, isInvalid, listProcesses, repeatUntil, repoRoot } from "../cli/kvtest.js";
+import { freshDir, listProcesses, repoRoot } from "../cli/kvtest.js";
 import { askKvtest } from "../cli/resident.js";
+import { repeatIfBusy } from "../support/repeat-if-busy.js";
 
 const out = freshDir();
 
@@ -35,7 +36,7 @@ async function run(file: string, options: string, seed: number, args: readonly s
   const invalid = verdicts
     .filter(({ status, checker }) => status === "invalid" && expectedChecks.includes(checker))
     .map(({ checker }) => checker);
-  return { exitCode, invalid, dir: verdict?.dir, output: stderr + stdout.slice(0, 2000) };
+  return { exitCode, stdout, invalid, dir: verdict?.dir, output: stderr + stdout.slice(0, 2000) };
 }
 
 const runsWithBug = new Map<string, ReturnType<typeof run>>();
@@ -44,8 +45,7 @@ const runsWithBug = new Map<string, ReturnType<typeof run>>();
 export function runWithBug(file: string, options: string): ReturnType<typeof run> {
   const key = `${file} ${options}`;
   const timed = `${options} --time-limit 3 --recovery-timeout 5`;
-  const ended =
-    runsWithBug.get(key) ?? repeatUntil(isInvalid, (seed) => run(file, timed, seed, ["--bug"]), 1);
+  const ended = runsWithBug.get(key) ?? repeatIfBusy((seed) => run(file, timed, seed, ["--bug"]));
   runsWithBug.set(key, ended);
   return ended;
 }

@@ -9,7 +9,6 @@ import { readGroupState } from "../../nemesis/host/process-group.js";
 import { openUndoJournal, readUndoJournal } from "../../nemesis/host/undo-journal.js";
 import { createInjector, type Injector } from "../../nemesis/inject/injector.js";
 import { CLIENTS, CUT_MODES, type InjectionResult } from "../../nemesis/system.js";
-import { reportRepetition } from "../cli/kvtest.js";
 import { type ExternalCluster, startExternalCluster } from "./external-cluster.js";
 import { waitUntil } from "./network/peers.js";
 
@@ -176,14 +175,9 @@ test("the median delay of every distribution is within 20 % of the expected one"
       distribution,
     });
 
-    let added = Number.POSITIVE_INFINITY;
-    for (let tries = 0; tries < 4 && added >= 1.2 * median; tries++) {
-      if (tries > 0) reportRepetition(`the ${distribution} delay added ${added} ms`);
-      const [p50, without] = await Promise.all([p50Of(slow), p50Of(plain)]);
-      expect(p50, distribution).toBeGreaterThan(0.8 * median);
-      added = p50 - without;
-    }
-    expect(added, distribution).toBeLessThan(1.2 * median);
+    const [p50, without] = await Promise.all([p50Of(slow), p50Of(plain)]);
+    expect(p50, distribution).toBeGreaterThan(0.8 * median);
+    expect(p50 - without, distribution).toBeLessThan(1.2 * median);
     await undo(injected);
   }
 });

@@ -6,7 +6,6 @@ import { type FaultOutcome, runSchedule, type ScheduleEvent } from "../../nemesi
 import { isolate } from "../../nemesis/schedule/grudge.js";
 import { CLIENTS, type System } from "../../nemesis/system.js";
 import { REAL_TIME, type Time } from "../../nemesis/time.js";
-import { reportRepetition } from "../cli/kvtest.js";
 import { expectStatus } from "../support/wording.js";
 import { drawSchedule } from "./draw-schedule.js";
 import { type ExternalCluster, startExternalCluster } from "./external-cluster.js";
@@ -65,8 +64,9 @@ async function runDrawnSchedule(
   cluster: ExternalCluster,
   drawSeed: number,
 ): Promise<readonly FaultOutcome[]> {
-  const kinds = ["partition", "kill", "pause", "delay"] as const;
-  const faults = drawSchedule(kinds, 2, {
+  // The kill comes last, because its node may still be down when the next fault is due.
+  const kinds = ["partition", "pause", "delay", "kill"] as const;
+  const faults = drawSchedule(kinds, 1, {
     nodes,
     patterns: ["one", "bridge", "leader"],
     seed: drawSeed,
@@ -97,19 +97,11 @@ async function runDrawnSchedule(
 
 test("every fault of a drawn schedule happens at its time and is effective, and the system recovers", async () => {
   const cluster = await startCluster();
-  let outcomes: readonly FaultOutcome[] = [];
-  // On a busy machine, a node may still be down when the next fault begins. Then another schedule
-  // is run.
-  for (let tries = 0; tries < 4 && (tries === 0 || !outcomes.every(isEffective)); tries++) {
-    if (tries > 0) reportRepetition("a node was still down when the next fault began");
-    outcomes = await runDrawnSchedule(cluster, seed + tries);
-    const others = outcomes.filter((outcome) => !isEffective(outcome));
-    for (const { evidence } of others) {
-      expect(evidence).toMatch(/^unsupported: n\d is down already(; n\d is down already)*$/);
-    }
+  for (const drawSeed of [seed, seed + 1]) {
+    const outcomes = await runDrawnSchedule(cluster, drawSeed);
+    expect(outcomes.filter((outcome) => !isEffective(outcome))).toEqual([]);
     await expectRecovered(cluster);
   }
-  expect(outcomes.filter((outcome) => !isEffective(outcome))).toEqual([]);
 });
 
 test("events record the resolved leader and grudge, and the evidence", async () => {

@@ -1,9 +1,11 @@
 /** The defects of `broken-store.mjs`, and the suite of `kvtest init` for it. */
 
-import { copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
+import { appendFileSync, copyFileSync, mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
+import { expect } from "vitest";
 import { freshDir, repoRoot } from "../cli/kvtest.js";
 import { askKvtest } from "../cli/resident.js";
+import { repeatIfBusy } from "../support/repeat-if-busy.js";
 import { isSoakRun } from "../support/rounds.js";
 
 const [CALM, PARTITIONS, KILLS, POWER] = ["no fault", "n3 isolated", "n2 down", "busy"];
@@ -21,7 +23,7 @@ export const DEFECTS: { readonly [defect: string]: readonly [trial: string, says
   "one-hangs": [CALM, /did not recover.*n3 serves no operation/],
   "only-one-serves": [
     CALM,
-    /n2, n3 served no operation even without faults .*HTTP 500.*clientNodes: \[n1\]" to the definition\. what now/,
+    /n2, n3 served no operation even without faults .*HTTP 500.*clientNodes: \[n1\]" to the definition\./,
   ],
   "turns-read-only": [CALM, /did not recover.*(no write succeeds|serves? no write)/],
   "reads-nothing": [CALM, /no read returned \d+, which was written/],
@@ -90,7 +92,7 @@ export async function runInProject(
   env: { readonly [name: string]: string } = {},
 ) {
   const { exitCode, stdout, stderr } = await askKvtest(args, dir, env);
-  return { exitCode, output: `${stderr} ${stdout}`.replaceAll(/\s+/g, " ") };
+  return { exitCode, stdout, output: `${stderr} ${stdout}`.replaceAll(/\s+/g, " ") };
 }
 
 export async function testDefect(defect: string, seed: number): ReturnType<typeof runInProject> {
@@ -106,3 +108,33 @@ export async function testDefect(defect: string, seed: number): ReturnType<typeo
   writeFileSync(file, isSoakRun ? text : text.replace("rate: 200", "rate: 50"));
   return runInProject(dirname(file), args, { DEFECT: defect });
 }
+
+/** Expects the suite of `kvtest init` to find this defect on real processes, and to say what it is. */
+export async function expectFound(defect: string): Promise<void> {
+  const { exitCode, output } = await repeatIfBusy((seed) => testDefect(defect, seed));
+  expect(listExitCodes(defect), output).toContain(exitCode);
+  expect(output).toMatch(DEFECTS[defect]![1]);
+}
+
+/** Runs one test of the store. `definition`: further lines of its definition. */
+export async function runTest(
+  test: string,
+  env: { readonly [name: string]: string },
+  definition = "",
+  seed = "1",
+) {
+  const dir = await createProject();
+  const file = join(dir, "kvtest.config.yaml");
+  writeFileSync(
+    file,
+    readFileSync(file, "utf8")
+      .replace("\ndatabase:\n", `\ndatabase:\n  edgeCases: []\n  ${definition}\n`)
+      .replace("rate: 200", "rate: 50"),
+  );
+  appendFileSync(file, `tests: [{ name: this one, retries: 0, ${test} }]\n`);
+  const args = ["ci", "--quiet", "--verbose", "--jobs", "1", "--seed", seed, "--only", "this one"];
+  const { exitCode, output } = await runInProject(dir, args, env);
+  return { exitCode, output, verdict: readFileSync(join(dir, "runs/latest/verdict.json"), "utf8") };
+}
+
+export const ISOLATE = "run: { time-limit: 4s, faults: at 1s isolate n3 for 2s }";

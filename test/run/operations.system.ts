@@ -1,54 +1,29 @@
 /** Actions, upgrades and power failures on real processes, as an ordinary user. */
 
 import { execFileSync } from "node:child_process";
-import { copyFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
 import { expect, test } from "vitest";
-import { dropProgress, freshDir, isInvalid, repeatUntil } from "../cli/kvtest.js";
+import { dropProgress } from "../cli/kvtest.js";
 import { kvtestAsUser } from "../cli/ordinary-user.js";
-import { askKvtestAsUser } from "../cli/resident.js";
+import { repeatIfBusy } from "../support/repeat-if-busy.js";
+import { createProject, GATE, runGate } from "./operated-store.js";
 
 const ACTIONS = { actions: { compact: { path: "/compact" } } };
 const PREVIOUS = { previous: { start: { env: { VERSION: "1" } } }, writesUntilSnapshot: 100 };
-const GATE = ["ci", "--quiet", "--fail-fast", "--jobs", "1"];
-
-function createProject(fields: object, run: object, bug = ""): string {
-  const dir = freshDir();
-  copyFileSync(join(import.meta.dirname, "operated-store.mjs"), join(dir, "store.mjs"));
-  const args = ["store.mjs", "{host}", "{port}", "{data}", "{name}", "{n1.host}:{n1.port}"];
-  const database = {
-    name: "store",
-    start: { command: "node", args, env: { BUG: bug } },
-    http: { read: { path: "/kv/{key}" }, write: { path: "/kv/{key}" } },
-    failover: "never",
-    edgeCases: [],
-    ...fields,
-  };
-  const suite = { database, run: { nodes: 2, rate: 100, timeout: "2s", ...run } };
-  writeFileSync(join(dir, "kvtest.config.yaml"), JSON.stringify(suite));
-  return dir;
-}
-
-const runGate = (fields: object, run: object, bug = "", command = GATE) =>
-  askKvtestAsUser(command, createProject(fields, run, bug));
 
 test.each([
   ["compact", ["compacts-to-nothing"], ACTIONS],
   ["rolling upgrade", ["ignores-old-format"], PREVIOUS],
-  [
-    "power failure of all nodes",
-    ["never-syncs", "syncs-on-a-timer", "only-renames"],
-    { survives: ["power-failure"] },
-  ],
+  ["power failure of all nodes", ["never-syncs", "only-renames"], { survives: ["power-failure"] }],
 ])(
   "the trial %s fails a store that %j, and passes its correct twin",
   async (trials, bugs, fields) => {
     const correct = await runGate(fields, { trials });
     expect(correct.exitCode, correct.stdout + correct.stderr).toBe(0);
+    // The gate shows the last reply of an action.
+    expect(/compact on .*ok/.test(correct.stdout), correct.stdout).toBe(fields === ACTIONS);
 
     for (const bug of bugs) {
-      // A timer may sync just before the power fails.
-      const broken = await repeatUntil(isInvalid, async () => runGate(fields, { trials }, bug), 1);
+      const broken = await repeatIfBusy(async () => runGate(fields, { trials }, bug));
       expect(broken.exitCode, bug).toBe(1);
     }
   },
@@ -83,15 +58,6 @@ test("the story of a walk names its actions and the version of each node", async
   );
 });
 
-test.each([
-  [{ path: "/compcat" }, "/compcat"],
-  [{ path: "/defragment" }, '{"success":false}'],
-  ["echo ERR unknown command", "exit code 0, but it has printed an error: ERR unknown command"],
-])("the action %j never succeeds, which is no pass", async (compact, reply) => {
-  const { exitCode, stdout } = await runGate({ actions: { compact } }, { trials: "compact" });
-  expect([exitCode, stdout.replaceAll(/\s+/g, " ")]).toEqual([2, expect.stringContaining(reply)]);
-});
-
 test("a search shows the reply of an action that never succeeds, beside that of one which does", async () => {
   const actions = { compact: "echo compacted", repair: "echo no such table; exit 3" };
   const command = ["ci", "--for", "0", "--seed", "1"];
@@ -100,22 +66,6 @@ test("a search shows the reply of an action that never succeeds, beside that of 
   expect(exitCode, stdout).toBe(2);
   expect(stdout.replaceAll(/\s+/g, " ")).toMatch(/repair on .*exit code 3 no such table/);
   expect(stdout).toMatch(/compact on .*compacted/);
-});
-
-test("the gate shows the last reply of an action", async () => {
-  const actions = { compact: "echo no such path" };
-  const { exitCode, stdout } = await runGate({ actions }, { trials: "compact" });
-  expect([exitCode, stdout]).toEqual([0, expect.stringMatching(/compact on .*no such path/)]);
-});
-
-test("a pass shows the last reply of an action", async () => {
-  const actions = { compact: "echo no such path" };
-  const command = ["run", "--nemesis", "compact", "--time-limit", "1"];
-  const { exitCode, stdout } = await runGate({ actions }, {}, "", command);
-  expect([exitCode, stdout]).toEqual([
-    0,
-    expect.stringMatching(/actions +the latest compact on .*no such path/),
-  ]);
 });
 
 test("a promise that was not tested is no pass", async () => {

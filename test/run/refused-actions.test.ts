@@ -3,6 +3,7 @@
 import { expect, test } from "vitest";
 import { findDetails } from "../../checker/checks.js";
 import { TimeoutError } from "../../nemesis/timeout.js";
+import { kvtestHere } from "../cli/kvtest.js";
 import { longTest } from "../support/long-tests.js";
 import { type Mirror, runMirror } from "./virtual-mirror.js";
 
@@ -81,4 +82,17 @@ test("if all nodes refuse at first, the last one is asked until it agrees", asyn
 longTest("an action that every node always refuses is no pass", async () => {
   const { verdict, emptied } = await replaceEach(() => new Error("no such command"));
   expect([verdict.status, emptied]).toEqual(["unknown", []]);
+  expect(verdict.because).toContain("no such command");
+});
+
+longTest("a pass shows the last reply of an action", async () => {
+  const { dir } = await runMirror(
+    {},
+    { actions: { compact: "true" } },
+    { nemesis: "compact", trials: "compact", rate: "20" },
+  );
+  expect(await kvtestHere(["check", dir])).toMatchObject({
+    exitCode: 0,
+    stdout: expect.stringMatching(/actions +the latest compact on .*compacted/),
+  });
 });

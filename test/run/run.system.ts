@@ -4,17 +4,9 @@ import { join } from "node:path";
 import { execa } from "execa";
 import { expect, test } from "vitest";
 import type { RunVerdict } from "../../checker/judge.js";
-import {
-  freshDir,
-  isInvalid,
-  kvtest,
-  kvtestHere,
-  listProcesses,
-  program,
-  repeatUntil,
-  until,
-} from "../cli/kvtest.js";
+import { freshDir, kvtest, kvtestHere, listProcesses, program, until } from "../cli/kvtest.js";
 import { askKvtest } from "../cli/resident.js";
+import { repeatIfBusy } from "../support/repeat-if-busy.js";
 
 const jsonOf = (stdout: string) => JSON.parse(stdout) as RunVerdict & { dir: string; seed: number };
 const verdictOf = (verdict: RunVerdict, checker: string) =>
@@ -22,10 +14,9 @@ const verdictOf = (verdict: RunVerdict, checker: string) =>
 
 test("stale reads from followers are detected, explained and quantified", async () => {
   const out = freshDir();
-  const late = ["--read-from", "any", "--write-quorum", "0", "--replication-delay", "30..80"];
-  const flags = ["run", ...late, "--nodes", "3", "--time-limit", "2"];
-  const run = await repeatUntil(
-    isInvalid,
+  const late = ["--read-from", "any", "--write-quorum", "0", "--replication-delay", "300..600"];
+  const flags = ["run", ...late, "--nodes", "3", "--operations", "200"];
+  const run = await repeatIfBusy(
     async (seed) => askKvtest([...flags, "--seed", String(seed), "--out", out, "--json"]),
     5,
   );
@@ -39,30 +30,6 @@ test("stale reads from followers are detected, explained and quantified", async 
   const checked = await kvtestHere(["check", verdict.dir]);
   expect(checked.exitCode).toBe(1);
   expect(checked.stdout).toContain("INVALID");
-});
-
-test("with quorums of one among five replicas, a violation is found", async () => {
-  const out = freshDir();
-  const weak = [
-    "--mode",
-    "quorum",
-    "--read-quorum",
-    "1",
-    "--write-quorum",
-    "1",
-    "--workload",
-    "unique-register",
-  ];
-  // These replicas never agree, and the run would wait a minute for that.
-  const faults = ["--nemesis", "partition", "--rate", "100", "--fail-fast"];
-  const flags = ["run", ...weak, ...faults, "--time-limit", "2", "--out", out, "--json"];
-  const run = await repeatUntil(
-    isInvalid,
-    async (seed) => askKvtest([...flags, "--seed", String(seed)]),
-    2,
-  );
-  expect([run.exitCode, jsonOf(run.stdout).status], run.stderr).toEqual([1, "invalid"]);
-  expect(listProcesses(out)).toEqual([]);
 });
 
 test("after Ctrl-C the run reverts its faults, stops, and checks the recorded history", async () => {

@@ -28,6 +28,8 @@ export interface Library {
   readonly time: Time;
   readonly node: string;
   readonly call: <T>(atServer: () => T) => Promise<T>;
+  /** Sends a message from the node to another one and back, in no time. False if a link is cut. */
+  readonly reaches: (peer: string) => boolean;
 }
 
 type Link = { -readonly [field in keyof LinkCounters]: LinkCounters[field] } & {
@@ -40,6 +42,8 @@ export interface Circumstances {
   readonly stall?: readonly [fromMs: number, toMs: number];
   /** Default: the trials that the options ask for. */
   readonly trials?: readonly Trial[];
+  /** The run has one walk of this mix, in place of the trials that the options ask for. */
+  readonly mix?: string;
   /** Gives the trials as a search does. */
   readonly pickTrial?: PickTrial;
   readonly makeRoom?: MakeRoom;
@@ -67,6 +71,7 @@ export async function runService(
   {
     stall = [0, 0],
     trials,
+    mix,
     pickTrial,
     makeRoom,
     failFast,
@@ -107,6 +112,10 @@ export async function runService(
     await sleep(time, 1 + link.latencyMs);
     for (; link.isCut; await sleep(time, 50)) link.heldBytes++;
   };
+  const pass = (link: Link): boolean => {
+    link[link.isCut ? "heldBytes" : "passedBytes"]++;
+    return !link.isCut;
+  };
   const network: Network = {
     cutModes: ["reset"],
     cut: async (from, to) => void (linkOf(from, to).isCut = true),
@@ -142,6 +151,7 @@ export async function runService(
         await travel(linkOf(node, host));
         return result;
       },
+      reaches: (peer) => [linkOf(node, peer), linkOf(peer, node)].every(pass),
     });
   const out = freshDir();
   const loaded = await loadDatabase(
@@ -165,11 +175,13 @@ export async function runService(
   const database = resolved.database as DefinedDatabase;
   const start = (context: StartContext) =>
     virtual.advanceUntil(connectClients(cluster, database.chosen, context));
+  const search = mix === undefined ? {} : ({ search: true, trials: [mix] } as const);
+  const test = { ...resolved.test, nemesis: { ...resolved.test.nemesis, ...search, onlyMeasures } };
   return run(
     {
       ...resolved,
-      test: { ...resolved.test, nemesis: { ...resolved.test.nemesis, onlyMeasures } },
-      plan: createPlan({ ...resolved, ...(trials && { written: trials }) }),
+      test,
+      plan: createPlan({ ...resolved, test, ...(trials && { written: trials }) }),
       pickTrial,
       makeRoom,
       database: { ...database, start },

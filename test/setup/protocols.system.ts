@@ -34,10 +34,11 @@ import { loadTls } from "../../src/database/tls.js";
 import { readCommands } from "../../src/setup/init/commands.js";
 import type { Pasted } from "../../src/setup/init/curl.js";
 import { learnReplies } from "../../src/setup/init/learn.js";
-import { freshDir, isDecided, repeatUntil, repoRoot } from "../cli/kvtest.js";
+import { freshDir, repoRoot } from "../cli/kvtest.js";
 import { askKvtest } from "../cli/resident.js";
 import { createCertificates } from "../database/certificates.js";
 import { serve } from "../database/http-store.js";
+import { repeatIfBusy } from "../support/repeat-if-busy.js";
 
 const cwd = join(repoRoot, "test/database/fixture");
 const certificates = await createCertificates();
@@ -508,11 +509,7 @@ async function initAndRun(dir: string, flags: readonly string[]) {
   const init = await askKvtest(["init", "--set", "failover=never", "--no-workflow", ...flags], dir);
   expect(init.exitCode, init.stderr).toBe(0);
   const short = ["run", "--time-limit", "2", "--rate", "100", "--seed"];
-  const run = await repeatUntil(
-    isDecided,
-    async (seed) => askKvtest([...short, String(seed)], dir),
-    1,
-  );
+  const run = await repeatIfBusy(async (seed) => askKvtest([...short, String(seed)], dir));
   expect(run.exitCode, run.stdout + run.stderr).toBe(0);
   return (
     parse(readFileSync(join(dir, "kvtest.config.yaml"), "utf8")) as { database: DatabaseDefinition }

@@ -8,9 +8,10 @@ import { join } from "node:path";
 import { execa } from "execa";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { findExecutable } from "../../nemesis/host/run-program.js";
-import { freshDir, isDecided, repeatUntil } from "../cli/kvtest.js";
+import { freshDir } from "../cli/kvtest.js";
 import { createLaptop, INIT } from "../cli/laptop.js";
 import { readPage } from "../docs/pages.js";
+import { repeatIfBusy } from "../support/repeat-if-busy.js";
 
 const [, BASE = ""] = /^FROM (.*)/m.exec(readPage("src/Dockerfile"))!;
 const { shell, importImage, close } = createLaptop(BASE);
@@ -41,7 +42,7 @@ test.each([
 ])(
   "%s passes in the image of the Dockerfile",
   async (_, line) => {
-    const { exitCode, stdout, stderr } = await repeatUntil(isDecided, async () => shell(line), 1);
+    const { exitCode, stdout, stderr } = await repeatIfBusy(async () => shell(line));
     expect(exitCode, stdout + stderr).toBe(0);
     expect(stderr).toContain("in a container that has");
     expect(stderr).not.toContain("no file boundary");

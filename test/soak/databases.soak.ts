@@ -5,19 +5,17 @@
 
 import { describe, expect, test } from "vitest";
 import { DATABASES } from "../../src/database/known/catalogue.js";
-import { isDecided, isInvalid, repeatUntil } from "../cli/kvtest.js";
 import { missingFor } from "../database/installed.js";
 import { runDatabase } from "../database/run-database.js";
+import { expectFoundInMost, isInvalid } from "../support/measure-rate.js";
+import { repeatIfBusy } from "../support/repeat-if-busy.js";
 
 describe.each([...DATABASES])("%s", (name, { results }) => {
   test.skipIf(missingFor(name)).each(results)("$flags: $found", async ({ flags, found }) => {
     const words = (flags.match(/"[^"]*"|\S+/g) ?? []).map((word) => word.replaceAll('"', ""));
-    const wanted = found === null ? isDecided : isInvalid;
-    const { status, because } = await repeatUntil(
-      wanted,
-      (seed) => runDatabase(seed, "--db", name, ...words),
-      1,
-    );
+    const run = (seed: number) => runDatabase(seed, "--db", name, ...words);
+    const { status, because } =
+      found === null ? await repeatIfBusy(run) : await expectFoundInMost(run, isInvalid);
     expect(status, because).toBe(found === null ? "valid" : "invalid");
   });
 });

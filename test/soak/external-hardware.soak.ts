@@ -7,15 +7,8 @@ import { execa } from "execa";
 import { describe, expect, test } from "vitest";
 import { findFaketime } from "../../nemesis/host/faketime.js";
 import { findExecutable } from "../../nemesis/host/run-program.js";
-import {
-  freshDir,
-  kvtest,
-  listProcesses,
-  program,
-  repeatUntil,
-  repoRoot,
-  until,
-} from "../cli/kvtest.js";
+import { freshDir, kvtest, listProcesses, program, repoRoot, until } from "../cli/kvtest.js";
+import { repeatIfBusy } from "../support/repeat-if-busy.js";
 
 /**
  * Whether to skip tests that need a missing program or permission. CI has everything installed and
@@ -82,23 +75,11 @@ interface ProjectResult {
   readonly dir: string;
 }
 
-/**
- * Repeats the run with other seeds until it has the wanted verdict, or is invalid. On a busy
- * machine, a run can be unknown because operations time out or a fault has no effect.
- */
-const runUntil = (
-  verdict: "valid" | "unknown" | "invalid",
-  options: ProjectOptions,
-): Promise<ProjectResult> =>
-  repeatUntil(
-    (result) => result.verdict === verdict || result.verdict === "invalid",
-    (seed) => runProject(options, seed),
-    1,
-  );
-
-async function runProject(options: ProjectOptions, seed: number): Promise<ProjectResult> {
+async function runProject(options: ProjectOptions): Promise<ProjectResult> {
   const dir = project(options);
-  const { stdout, stderr } = await kvtest(["ci", "--json", "--seed", String(seed)], dir);
+  const { stdout, stderr } = await repeatIfBusy((seed) =>
+    kvtest(["ci", "--json", "--seed", String(seed)], dir),
+  );
   if (!stdout.startsWith("{")) throw new Error(stderr);
   const [result] = (JSON.parse(stdout) as SuiteReport).results;
   const attempt = result?.attempts.at(-1);
@@ -129,7 +110,7 @@ describe.skipIf(noClock)("clocks by libfaketime", () => {
   const bump = { nemesis: "clock", set: ["clock.skews=bump", "clock.offset=20000..90000"] };
 
   test("change the clock that the node reads, and a store that does not use it is valid", async () => {
-    const { verdict, because, ends, dir } = await runUntil("valid", { hardware: CLOCK, run: bump });
+    const { verdict, because, ends, dir } = await runProject({ hardware: CLOCK, run: bump });
     expect(verdict, because).toBe("valid");
     expect(ends.length).toBeGreaterThan(0);
     for (const end of ends) {
@@ -142,7 +123,7 @@ describe.skipIf(noClock)("clocks by libfaketime", () => {
   });
 
   test("cause violations in a store that depends on the clock", async () => {
-    const { verdict, because } = await runUntil("invalid", {
+    const { verdict, because } = await runProject({
       hardware: CLOCK,
       flags: ["--last-write-wins"],
       run: bump,
@@ -151,7 +132,7 @@ describe.skipIf(noClock)("clocks by libfaketime", () => {
   });
 
   test("leave the verdict unknown without readClock", async () => {
-    const { verdict, because } = await runUntil("unknown", {
+    const { verdict, because } = await runProject({
       hardware: { clock: "libfaketime" },
       run: bump,
     });
@@ -167,14 +148,14 @@ describe.skipIf(noCalls)("failing disks", () => {
   };
 
   test("are counted, and a store that handles the errors is valid", async () => {
-    const { verdict, because, ends } = await runUntil("valid", { run: failing });
+    const { verdict, because, ends } = await runProject({ run: failing });
     expect(verdict, because).toBe("valid");
     expect(ends.length).toBeGreaterThan(0);
     for (const end of ends) expect(end).toMatch(/"effective":true.*n1 had \d+ disk calls affected/);
   });
 
   test("cause violations in a store that ignores the errors", async () => {
-    const { verdict, because } = await runUntil("invalid", {
+    const { verdict, because } = await runProject({
       flags: ["--ignore-disk-errors"],
       run: failing,
     });
@@ -228,7 +209,7 @@ test.skipIf(noCalls || noClock)(
 test.skipIf(noPython)(
   "a disk can be wiped without a hardware definition, and a single node that then loses all data is not accused",
   async () => {
-    const { verdict, because, ends } = await runUntil("unknown", { run: { nemesis: "wipe" } });
+    const { verdict, because, ends } = await runProject({ run: { nemesis: "wipe" } });
     expect(ends.join("\n")).toMatch(
       /"effective":true.*n1: \d+ bytes wiped, restarted with the remaining data/,
     );

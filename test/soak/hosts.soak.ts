@@ -3,8 +3,9 @@
 import { rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { freshDir, isDecided, type RunningCommand, repeatUntil, until } from "../cli/kvtest.js";
+import { freshDir, type RunningCommand, until } from "../cli/kvtest.js";
 import { type SshHosts, startSshHosts } from "../cluster/ssh-hosts.js";
+import { repeatIfBusy } from "../support/repeat-if-busy.js";
 
 let hosts: SshHosts;
 let out: string;
@@ -63,10 +64,8 @@ test("every kind of fault takes effect on hosts", async () => {
       "linearizable",
       "--verbose",
     ];
-    const { exitCode, stdout, stderr } = await repeatUntil(
-      isDecided,
-      async (seed) => run(...flags, "--seed", `${seed}`),
-      1,
+    const { exitCode, stdout, stderr } = await repeatIfBusy(async (seed) =>
+      run(...flags, "--seed", `${seed}`),
     );
     expect(exitCode, `${kinds}\n${stderr}${stdout}`).toBe(0);
     expect(await hosts.listResources()).toEqual([]);
@@ -76,10 +75,8 @@ test("every kind of fault takes effect on hosts", async () => {
 test("a run is valid if a host crashes, so that its connections are not reset", async () => {
   const faults = join(out, "faults.yaml");
   writeFileSync(faults, "- at 3s isolate n1 for 5s\n- at 3s kill n1 for 5s\n");
-  const { exitCode, stdout, stderr } = await repeatUntil(
-    isDecided,
-    async (seed) => run("--faults", faults, "--time-limit", "12", "--verbose", "--seed", `${seed}`),
-    1,
+  const { exitCode, stdout, stderr } = await repeatIfBusy(async (seed) =>
+    run("--faults", faults, "--time-limit", "12", "--verbose", "--seed", `${seed}`),
   );
   expect(exitCode, stderr + stdout).toBe(0);
   expect(await hosts.listResources()).toEqual([]);
@@ -106,7 +103,7 @@ test("etcd and a custom database run on hosts", async () => {
     async (seed: number) =>
       on(["db-1"], "--db", ledger, "--workload", "bank", "--nemesis", "pause", "--seed", `${seed}`),
   ]) {
-    const { exitCode, stdout, stderr } = await repeatUntil(isDecided, test, 1);
+    const { exitCode, stdout, stderr } = await repeatIfBusy(test);
     expect(exitCode, stderr + stdout).toBe(0);
     expect(await hosts.listResources()).toEqual([]);
   }
@@ -126,11 +123,8 @@ test("partitions of clients do not cut the connection of kvtest, even if sudo hi
     out,
   ];
   const via = `${hosts.via} env -u SSH_CONNECTION`;
-  const { exitCode, stdout, stderr } = await repeatUntil(
-    isDecided,
-    async (seed) =>
-      hosts.kvtest("run", "--hosts", "db-1,db-2,db-3", "--via", via, ...flags, "--seed", `${seed}`),
-    1,
+  const { exitCode, stdout, stderr } = await repeatIfBusy(async (seed) =>
+    hosts.kvtest("run", "--hosts", "db-1,db-2,db-3", "--via", via, ...flags, "--seed", `${seed}`),
   );
   expect(exitCode, stderr + stdout).toBe(0);
   expect(await hosts.listResources()).toEqual([]);
@@ -148,10 +142,8 @@ test("--via accepts any command that runs a shell on the host, and --like requir
     "--out",
     out,
   ];
-  const { exitCode, stdout, stderr } = await repeatUntil(
-    isDecided,
-    async (seed) => hosts.kvtest("run", ...where, ...flags, "--seed", `${seed}`),
-    1,
+  const { exitCode, stdout, stderr } = await repeatIfBusy(async (seed) =>
+    hosts.kvtest("run", ...where, ...flags, "--seed", `${seed}`),
   );
   expect(exitCode, stderr + stdout).toBe(0);
   const like = ["run", "--like", `${out}/latest`, "--out", out];

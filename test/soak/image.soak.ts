@@ -7,8 +7,9 @@ import { execFileSync } from "node:child_process";
 import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
-import { freshDir, isDecided, kvtest, repeatUntil, until } from "../cli/kvtest.js";
+import { freshDir, kvtest, until } from "../cli/kvtest.js";
 import { runDatabase } from "../database/run-database.js";
+import { repeatIfBusy } from "../support/repeat-if-busy.js";
 
 const IMAGE = "localhost/kvtest-postgres:1";
 const podman = (...args: readonly string[]): string =>
@@ -44,11 +45,7 @@ test("PostgreSQL and its replicas run from an image of a distribution", async ()
     "--nemesis",
     "kill",
   ];
-  const { status, because } = await repeatUntil(
-    isDecided,
-    (seed) => runDatabase(seed, ...flags),
-    1,
-  );
+  const { status, because } = await repeatIfBusy((seed) => runDatabase(seed, ...flags));
   expect(status, because).toBe("valid");
 });
 

@@ -3,14 +3,8 @@
 import { chmodSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import {
-  type CommandResult,
-  freshDir,
-  kvtest,
-  listProcesses,
-  repeatUntil,
-  repoRoot,
-} from "../cli/kvtest.js";
+import { type CommandResult, freshDir, kvtest, listProcesses, repoRoot } from "../cli/kvtest.js";
+import { expectFoundInMost } from "../support/measure-rate.js";
 
 const readme = readFileSync(join(repoRoot, "src/docs/course/maelstrom.md"), "utf8");
 const tutorial = readme.slice(readme.indexOf("## Tutorial"), readme.indexOf("## Differences"));
@@ -85,7 +79,7 @@ test("each step of the tutorial fails as described, and the next one repairs it"
     const [exitCode, message] = FAILURES[step++]!;
     const hasFailed = (ended: CommandResult): boolean =>
       ended.exitCode === exitCode && message.test(output(ended));
-    const ended = await repeatUntil(hasFailed, (seed) => run(command, seed), 1);
+    const ended = await expectFoundInMost((seed) => run(command, seed), hasFailed);
     expect([step, hasFailed(ended)], output(ended)).toEqual([step, true]);
     expect(blocks[i + 1]?.text.replaceAll(/\s+/g, " ")).toMatch(message);
   }

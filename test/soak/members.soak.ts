@@ -4,13 +4,13 @@ import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { RunVerdict } from "../../checker/judge.js";
-import { freshDir, isDecided, kvtest, listProcesses, repeatUntil } from "../cli/kvtest.js";
+import { freshDir, kvtest, listProcesses } from "../cli/kvtest.js";
+import { repeatIfBusy } from "../support/repeat-if-busy.js";
 
 async function runValid(...flags: string[]) {
   const out = freshDir();
   const common = ["run", "--time-limit", "4", "--out", out, "--json"];
-  const run = await repeatUntil(
-    isDecided,
+  const run = await repeatIfBusy(
     async (seed) => kvtest([...common, "--seed", String(seed), ...flags]),
     3,
   );

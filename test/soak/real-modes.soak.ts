@@ -5,22 +5,13 @@
 
 import { expect, test } from "vitest";
 import type { RunVerdict } from "../../checker/judge.js";
-import {
-  type CommandResult,
-  freshDir,
-  isDecided,
-  isInvalid,
-  kvtest,
-  listProcesses,
-  repeatUntil,
-} from "../cli/kvtest.js";
+import { freshDir, kvtest, listProcesses } from "../cli/kvtest.js";
+import { expectFoundInMost, isInvalid } from "../support/measure-rate.js";
+import { repeatIfBusy } from "../support/repeat-if-busy.js";
 
-/**
- * Repeats a short run under `partition,kill` until it has the wanted result. Returns the verdicts
- * of all checkers.
- */
-async function runUntil(
-  wanted: (ended: CommandResult) => boolean,
+/** Makes short runs under `partition,kill`. Returns the verdicts of all checkers. */
+async function runExpecting(
+  expected: "valid" | "invalid",
   ...flags: readonly string[]
 ): Promise<{ status: string; [checker: string]: string }> {
   const out = freshDir();
@@ -34,11 +25,11 @@ async function runUntil(
     out,
     "--json",
   ];
-  const run = await repeatUntil(
-    wanted,
-    async (seed) => kvtest([...common, "--seed", String(seed), ...flags]),
-    1,
-  );
+  const runSeed = (seed: number) => kvtest([...common, "--seed", String(seed), ...flags]);
+  const run =
+    expected === "valid"
+      ? await repeatIfBusy(runSeed)
+      : await expectFoundInMost(runSeed, isInvalid);
   const { status, verdicts } = JSON.parse(run.stdout) as RunVerdict;
   expect(listProcesses(out)).toEqual([]);
   return {
@@ -48,14 +39,14 @@ async function runUntil(
 }
 
 test("sequencer mode is linearizable and converges", async () => {
-  expect(await runUntil(isDecided, "--mode", "sequencer")).toMatchObject({
+  expect(await runExpecting("valid", "--mode", "sequencer")).toMatchObject({
     status: "valid",
     tested: "valid",
   });
 });
 
 test("eventual reads in sequencer mode are not linearizable, but the replicas converge", async () => {
-  const verdict = await runUntil(isInvalid, "--mode", "sequencer", "--set", "reads=eventual");
+  const verdict = await runExpecting("invalid", "--mode", "sequencer", "--set", "reads=eventual");
   expect(verdict).toMatchObject({ status: "invalid", linearizable: "invalid", converges: "valid" });
 });
 
@@ -72,8 +63,8 @@ const GOSSIP = [
 ];
 
 test("gossip with timestamps and anti-entropy converges", async () => {
-  const verdict = await runUntil(
-    isDecided,
+  const verdict = await runExpecting(
+    "valid",
     ...GOSSIP,
     "--set",
     "versioning=timestamp",
@@ -84,15 +75,15 @@ test("gossip with timestamps and anti-entropy converges", async () => {
 });
 
 test("gossip without anti-entropy does not converge", async () => {
-  expect(await runUntil(isInvalid, ...GOSSIP)).toMatchObject({
+  expect(await runExpecting("invalid", ...GOSSIP)).toMatchObject({
     status: "invalid",
     converges: "invalid",
   });
 });
 
 test("gossip with counters does not converge, because two writes can get the same version", async () => {
-  const verdict = await runUntil(
-    isInvalid,
+  const verdict = await runExpecting(
+    "invalid",
     ...GOSSIP,
     "--set",
     "versioning=counter",

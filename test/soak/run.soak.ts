@@ -2,7 +2,8 @@ import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { RunVerdict } from "../../checker/judge.js";
-import { freshDir, isDecided, kvtest, listProcesses, repeatUntil } from "../cli/kvtest.js";
+import { freshDir, kvtest, listProcesses } from "../cli/kvtest.js";
+import { repeatIfBusy } from "../support/repeat-if-busy.js";
 
 const jsonOf = (stdout: string) => JSON.parse(stdout) as RunVerdict & { dir: string; seed: number };
 
@@ -18,11 +19,7 @@ test("a leader with majority writes is valid under partition, kill and pause, an
     out,
     "--json",
   ];
-  const run = await repeatUntil(
-    isDecided,
-    async (seed) => kvtest([...flags, "--seed", String(seed)]),
-    3,
-  );
+  const run = await repeatIfBusy(async (seed) => kvtest([...flags, "--seed", String(seed)]), 3);
   const verdict = jsonOf(run.stdout);
   expect(
     [run.exitCode, verdict.status],

@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { freshDir, isInvalid, kvtest, repeatUntil } from "../cli/kvtest.js";
+import { freshDir, kvtest } from "../cli/kvtest.js";
 import { torture } from "../torture/torture.js";
 
 const RUN = ["run", "--simulate", "--quiet", "--rate", "100", "--nemesis", "partition"];
@@ -27,10 +27,8 @@ test("a run with a violation is never reported as valid when a file system call 
   ];
   const run = [...RUN, ...weak, "--time-limit", "1"];
   const out = freshDir();
-  let seed = 0;
-  const attempt = async (n: number) => kvtest([...run, "--seed", String((seed = n)), "--out", out]);
-  expect((await repeatUntil(isInvalid, attempt, 1)).exitCode).toBe(1);
-  const { withVerdict, withoutVerdict } = await torture([...run, "--seed", String(seed)], 1);
+  expect((await kvtest([...run, "--seed", "1", "--out", out])).exitCode).toBe(1);
+  const { withVerdict, withoutVerdict } = await torture([...run, "--seed", "1"], 1);
   expect(withVerdict).toBeGreaterThan(3);
   expect(withoutVerdict).toBeGreaterThan(10);
 });

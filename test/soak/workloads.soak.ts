@@ -3,7 +3,9 @@
 import { expect, test } from "vitest";
 import { checkerForWorkload, type RunVerdict } from "../../checker/judge.js";
 import { WORKLOADS } from "../../src/workload/presets.js";
-import { freshDir, kvtest, listProcesses, repeatUntil } from "../cli/kvtest.js";
+import { type CommandResult, freshDir, kvtest, listProcesses } from "../cli/kvtest.js";
+import { expectFoundInMost, isInvalid } from "../support/measure-rate.js";
+import { repeatIfBusy } from "../support/repeat-if-busy.js";
 
 const TRANSACTIONAL = [...WORKLOADS.values()]
   .map((preset) => preset())
@@ -15,40 +17,25 @@ type FinishedRun = readonly [
   witness: readonly number[],
 ];
 
-async function runOnce(seed: number, flags: readonly string[]): Promise<FinishedRun> {
+async function runSeed(seed: number, flags: readonly string[]): Promise<CommandResult> {
   const out = freshDir();
-  const { exitCode, stdout } = await kvtest([
-    "run",
-    ...flags,
-    "--seed",
-    String(seed),
-    "--out",
-    out,
-    "--json",
-  ]);
+  const ended = await kvtest(["run", ...flags, "--seed", String(seed), "--out", out, "--json"]);
   expect(listProcesses(out)).toEqual([]);
+  return ended;
+}
+
+function readVerdict({ exitCode, stdout }: CommandResult): FinishedRun {
   const verdict = JSON.parse(stdout) as RunVerdict;
   const expected = verdict.verdicts.find(({ checker }) => checker === verdict.expectedChecks[0])!;
   return [exitCode, `${expected.checker}: ${expected.because}`, expected.witness];
 }
 
-/** Repeats the run with other seeds until it is valid or invalid. */
-const runDecided = (...flags: readonly string[]): Promise<FinishedRun> =>
-  repeatUntil(
-    ([exitCode]) => exitCode !== 2,
-    (seed) => runOnce(seed, flags),
-    4,
-  );
-/**
- * Repeats the run with other seeds until it is invalid: on a busy machine, operations may not
- * overlap.
- */
-const firstInvalid = (...flags: readonly string[]): Promise<FinishedRun> =>
-  repeatUntil(
-    ([exitCode]) => exitCode === 1,
-    (seed) => runOnce(seed, flags),
-    4,
-  );
+const runOnce = async (...flags: readonly string[]): Promise<FinishedRun> =>
+  readVerdict(await repeatIfBusy((seed) => runSeed(seed, flags), 4));
+
+/** An anomaly needs operations that overlap, which not every run has. */
+const findInMost = async (...flags: readonly string[]): Promise<FinishedRun> =>
+  readVerdict(await expectFoundInMost((seed) => runSeed(seed, flags), isInvalid));
 
 for (const { workload, check } of TRANSACTIONAL) {
   test(`${workload} is invalid with read-committed, with a witness, and valid with serializable`, async () => {
@@ -58,7 +45,7 @@ for (const { workload, check } of TRANSACTIONAL) {
     const expectation =
       checker === "isolation" ? ["--expect", "strict-serializable"] : ["--expect", checker];
     const weak = ["--set", "isolation=read-committed", ...expectation];
-    const [bad, good] = await Promise.all([firstInvalid(...flags, ...weak), runDecided(...flags)]);
+    const [bad, good] = await Promise.all([findInMost(...flags, ...weak), runOnce(...flags)]);
     expect(bad).toEqual([1, expect.stringContaining(`${checker}: `), bad[2]]);
     expect(bad[2].length).toBeGreaterThan(0);
     expect(good).toEqual([0, good[1], []]);
@@ -77,7 +64,7 @@ const LAGGING = [
   "2",
 ];
 
-const runLagging = (workloads: readonly string[], run = runDecided) =>
+const runLagging = (workloads: readonly string[], run = runOnce) =>
   Promise.all(
     workloads.map(async (workload) => {
       const [exitCode, because] = await run("--workload", workload, ...LAGGING);
@@ -90,7 +77,7 @@ test("workloads that check reads are invalid if lagging followers serve them", a
     ["rw-register", "long-fork", "causal-reverse"],
     ["monotonic", "counter", "set-full"],
   ]) {
-    expect(await runLagging(broken, firstInvalid)).toEqual(
+    expect(await runLagging(broken, findInMost)).toEqual(
       broken.map((workload) => [
         workload,
         1,

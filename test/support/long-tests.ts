@@ -1,7 +1,7 @@
 /**
  * Marks tests that stay expensive however they are written, because what they claim needs whole
- * runs or many cases. `npm test` runs a sample of them. `ROUNDS=1 npm test` and the system tests run
- * them all, so every change must still pass them.
+ * runs or many cases. `npm test` runs a sample of them. With ROUNDS it runs them all, as `.ci/run`
+ * does, so every change must still pass them.
  */
 
 import { test } from "vitest";

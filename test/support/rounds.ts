@@ -1,6 +1,6 @@
 /** How many random cases a test generates, and from which seed. */
 
-/** Share of the rounds of randomised tests to run. System tests and soak runs set it. */
+/** Share of the rounds of randomised tests to run. `.ci/run`, system tests and soak runs set it. */
 const share = Number(process.env["ROUNDS"] ?? 0.05);
 
 /** Whoever sets the rounds also gets the tests that `npm test` leaves out. */
@@ -12,8 +12,8 @@ export const isSoakRun = process.env["SOAK"] !== undefined;
 export const rounds = (all: number): number => Math.ceil(all * share);
 
 /**
- * The seed of a randomised test: TEST_SEED, or a new one in soak runs, which is printed. Other runs
- * use a fixed seed, so that a failure in CI is caused by the change that is tested.
+ * The seed of a randomised test: TEST_SEED, which `.ci/run full` draws, or a new one in soak runs. Other
+ * runs use a fixed seed, so that a failure in CI is caused by the change that is tested.
  */
 export function chooseSeed(what: string): number {
   const given = process.env["TEST_SEED"];

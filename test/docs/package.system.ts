@@ -1,65 +1,16 @@
-/**
- * Runs the commands of each page in their order, in an empty project that has the packed package.
- */
+/** The packed package, as a user gets it. */
 
-import { rmSync, writeFileSync } from "node:fs";
+import { writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { execa } from "execa";
 import { beforeAll, expect, test } from "vitest";
-import { dropProgress, isDecided, listProcesses, repeatUntil, repoRoot } from "../cli/kvtest.js";
-import {
-  createProject,
-  isShown,
-  listBlocks,
-  listCommands,
-  PAGES,
-  pack,
-  readPage,
-} from "./pages.js";
+import { repoRoot } from "../cli/kvtest.js";
+import { createProject, PAGES, pack } from "./pages.js";
 
 const LINTERS = join(repoRoot, ".ci/lint");
 
 let archive: string;
 beforeAll(async () => void (archive = await pack()));
-
-const hasCommands = (page: string): boolean => readPage(page).includes("```console");
-
-test.each(PAGES.filter(hasCommands))("the commands of %s print what it shows", async (page) => {
-  const project = await createProject(archive);
-  const run = (command: string) =>
-    execa("sh", ["-c", command], {
-      cwd: project,
-      env: {
-        HOME: project,
-        NO_COLOR: "1",
-        GITHUB_ACTIONS: "",
-        GITHUB_STEP_SUMMARY: "",
-        npm_config_offline: "true",
-      },
-      stdin: "ignore",
-      reject: false,
-    });
-  for (const { language, note, text } of listBlocks(readPage(page))) {
-    if (language === "yaml" && note !== "") writeFileSync(join(project, note), text);
-    if (language !== "console") continue;
-    for (const { command, shown } of listCommands(text)) {
-      const varies = note === "varies";
-      // A busy machine can leave a short run without a verdict.
-      const { exitCode, stdout, stderr } = varies
-        ? await repeatUntil<Awaited<ReturnType<typeof run>>>(isDecided, async () => run(command), 1)
-        : await run(command);
-      const output = exitCode === 254 ? dropProgress(stderr) : stdout;
-      const compared = varies ? `${/^(?:\.\.\.\n)?.*/.exec(shown)![0]}\n...` : shown;
-      const message = `${command}\nexit code ${exitCode}\n${stdout}\n${stderr.slice(-1000)}`;
-      expect.soft(shown === "" || isShown(output, compared), message).toBe(true);
-      expect
-        .soft(exitCode !== 0, message)
-        .toBe(/INVALID|UNKNOWN|^FAIL|violated: |^kvtest: /.test(shown));
-    }
-  }
-  expect(listProcesses(project)).toEqual([]);
-  rmSync(project, { recursive: true });
-});
 
 test("the package has every page and picture that its pages link to, and no sources or tests", async () => {
   const installed = join(await createProject(archive), "node_modules/kvtest");
