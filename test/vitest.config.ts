@@ -11,15 +11,12 @@ import { DefaultReporter, type TestModule, type TestSpecification } from "vitest
 import { FLAGS_OF_WORKERS, OPTIONS_OF_SHORT_RUNS } from "./support/compiler-flags.js";
 import { hasAllTests } from "./support/rounds.js";
 
-const BROKEN_STORES = "test/run/broken-stores.system.ts";
+const BROKEN_STORES = "test/run/*-stores.system.ts";
 /** These files test the package as a user gets it, with its declarations. */
-const DOCUMENTATION = ["test/docs/{api,commands}.system.ts", "test/library/examples.system.ts"];
-
-/** `npm test` runs only a part of these files. It has run all of the others. */
-const SAMPLED = readdirSync("test", { recursive: true, encoding: "utf8" })
-  .map((file) => `test/${file}`)
-  .filter((file) => file.endsWith(".test.ts"))
-  .filter((file) => /\/(rounds|long-tests)\.js"/.test(readFileSync(file, "utf8")));
+const DOCUMENTATION = [
+  "test/docs/{api,package,commands-*}.system.ts",
+  "test/library/examples.system.ts",
+];
 
 /** These files start no processes and write no files. The soak repeats them with new seeds. */
 const PURE_TESTS = [
@@ -33,7 +30,7 @@ const PURE_TESTS = [
 
 /**
  * Most tests of these files simulate whole runs, run commands, search for planted bugs or estimate a
- * probability. `npm test` leaves them to the system tests.
+ * probability. `npm test` leaves them out unless it is given ROUNDS.
  */
 const LONG_FILES = [
   "test/{audit,check}/*.test.ts",
@@ -47,7 +44,7 @@ const LONG_FILES = [
   "test/gate/{draw-test,gate-model,load,page,strength}.test.ts",
   "test/library/{four-uses,user-code}.test.ts",
   "test/maelstrom/client.test.ts",
-  "test/nemesis/{documentation,host/files,ineffective-faults,promotion}.test.ts",
+  "test/nemesis/{host/files,ineffective-faults,promotion}.test.ts",
   "test/plan/{operations,trials,walk,walk-model}.test.ts",
   "test/record/summary.test.ts",
   "test/reference/simulated-run.test.ts",
@@ -60,6 +57,7 @@ const LONG_FILES = [
   "test/run/{inconclusive,last-requests,leases,measurements,old-keys,parking}.test.ts",
   "test/run/{partial-dump,patient-clients,read-back,read-back-services,recovery}.test.ts",
   "test/run/{recovery-limit,recovery-stages,refused-actions,serving,slow-services,sought}.test.ts",
+  "test/run/{anomalies,services,wrong-stores}.test.ts",
   "test/run/{survival,takeovers,trial-evidence,trials,uncompared-rerun}.test.ts",
   "test/setup/{learn,learn-siblings}.test.ts",
   "test/stored/stored.test.ts",
@@ -158,30 +156,14 @@ const UNIT: TestUserConfig = {
   ],
 };
 
-/** The share of the random cases in the system tests. The soak has all of them. */
-const SYSTEM_ROUNDS = "0.1";
-
-/** The files of which `npm test` runs only a part, with every test and this share of the cases. */
-const includeAllTests = (rounds: string) => ({
-  test: {
-    ...COMPUTING_OPTIONS,
-    name: "all tests",
-    include: [...SAMPLED, ...LONG_FILES],
-    env: { ...COMPUTING_OPTIONS.env, ROUNDS: rounds },
-  },
-});
-
-/**
- * `npm run test:system`: real databases, browsers, hosts, containers, faults on real processes, and
- * the tests that `npm test` leaves out.
- */
+/** `npm run test:system`: real databases, browsers, hosts, containers, and faults on real processes. */
 const SYSTEM: TestUserConfig = {
   // Twice the two cores: tests with processes often wait.
   maxWorkers: 4,
   globalSetup: GLOBAL_SETUP,
   teardownTimeout: 60_000,
-  // Projects begin in the order of their names. The longest files come first, and the short ones that
-  // never wait come last, so that no core is idle while a file ends.
+  // Projects begin in the order of their names. The longest files come first, so that no core is
+  // idle while a file ends.
   projects: [
     {
       // Its clusters mostly wait, so two of them run at a time.
@@ -209,7 +191,6 @@ const SYSTEM: TestUserConfig = {
         env: { ROUNDS: "1" },
       },
     },
-    includeAllTests(SYSTEM_ROUNDS),
   ],
 };
 
@@ -220,6 +201,15 @@ const CORPUS: TestUserConfig = {
     { test: { name: "corpus", include: ["test/**/*.corpus.ts"], testTimeout: 3_600_000 } },
   ],
 };
+
+/** The files that draw random cases, or of which `npm test` leaves out something. */
+const listSampledFiles = (): string[] => [
+  ...readdirSync("test", { recursive: true, encoding: "utf8" })
+    .map((file) => `test/${file}`)
+    .filter((file) => file.endsWith(".test.ts"))
+    .filter((file) => /\/(rounds|long-tests)\.js"/.test(readFileSync(file, "utf8"))),
+  ...LONG_FILES,
+];
 
 /**
  * `npm run soak`: hours of real clusters, and the tests of pure code with new seeds.
@@ -239,7 +229,14 @@ const SOAK: TestUserConfig = {
         testTimeout: 3_600_000,
       },
     },
-    includeAllTests(process.env["ROUNDS"] ?? "1"),
+    {
+      test: {
+        ...COMPUTING_OPTIONS,
+        name: "all cases",
+        include: listSampledFiles(),
+        env: { ...COMPUTING_OPTIONS.env, ROUNDS: process.env["ROUNDS"] ?? "1" },
+      },
+    },
   ],
 };
 

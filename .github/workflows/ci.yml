@@ -1,5 +1,9 @@
 name: ci
-on: [push, pull_request]
+on:
+  push:
+  pull_request:
+  schedule:
+    - cron: "17 2 * * *"
 permissions:
   contents: read
 jobs:
@@ -24,23 +28,10 @@ jobs:
             !runs/gallery
             !runs/**/data
 
-  tests:
-    runs-on: ubuntu-latest
-    timeout-minutes: 30
-    steps:
-      - uses: actions/checkout@v7
-      - uses: actions/setup-node@v7
-        with:
-          node-version: 20
-      - run: npm ci
-      - run: npm run format:check
-      - run: npm run lint
-      - run: npm test
-
-  # Databases, browsers, real faults and all long tests. They need root and the packages of Debian.
+  # A landing, and every night all tests. They need root and the packages of Debian.
   system:
     runs-on: ubuntu-latest
-    timeout-minutes: 90
+    timeout-minutes: 120
     container:
       image: node:20-bookworm
       options: --privileged --init
@@ -50,7 +41,7 @@ jobs:
         with:
           micromamba-binary-path: /usr/local/bin/micromamba
           init-shell: none
-      - run: .ci/run system
+      - run: .ci/run ${{ github.event_name == 'schedule' && 'full' || '' }}
 
   # A test that needs Linux, through kvtest's container.
   container:
