@@ -36,11 +36,6 @@ const functions: WorkerFunctions = {
     }
   },
   abort: (id) => jobs.get(id)?.abort(),
-  follow(cwd, env) {
-    process.chdir(cwd);
-    for (const name of Object.keys(process.env)) delete process.env[name];
-    Object.assign(process.env, env);
-  },
   close() {
     void Promise.resolve(guardian?.close()).finally(() => process.exit());
   },
@@ -70,7 +65,13 @@ async function work(
   if (sharesWorker) guardian ??= shareGuardian(process.argv[2] ?? "");
 
   const attend: Attend | undefined = isAttended ? (event) => caller.attend(id, event) : undefined;
-  const control = { signal: aborted.signal, observer: forwardEvents(id), attend };
+  // The other process has printed the notes on this machine.
+  const control = {
+    signal: aborted.signal,
+    observer: forwardEvents(id),
+    attend,
+    notesMachine: false,
+  };
 
   const resolved = await unpackTest(test);
 

@@ -391,6 +391,24 @@ export class OperationTable {
     this.transaction.buffer[row] = transaction;
   }
 
+  /**
+   * A copy whose keys, arguments and results can be rewritten, and which later events do not change.
+   * This table can grow on.
+   */
+  copy(): OperationTable {
+    const copy = Object.assign(new OperationTable(this.values), this, {
+      keys: new Names(),
+      keyNames: new KeyNames(this.values),
+      choosing: new Set(this.choosing),
+    });
+    for (const name of this.keys.names) copy.keys.number(name);
+    for (const column of ["key", "value", "result", "completed"] as const) {
+      copy[column] = this[column].slice(0, this.count);
+    }
+    copy.type = this.type.slice(0, this.count);
+    return copy;
+  }
+
   /** The rows so far. `clients` is the number of client threads, see `countClients`. */
   columns(
     transactions: txn.TxnHistory | null = null,

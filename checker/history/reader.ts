@@ -22,7 +22,7 @@ import { type JepsenTest, unwrapEchoes } from "./jepsen.js";
 import { isLogMessage, LOGGED, LogFormat } from "./log-format.js";
 import { MicroOperations } from "./micro-operations.js";
 import { countClients, type History } from "./operation.js";
-import { columnsOf, historyOf } from "./operation-columns.js";
+import { columnsOf, historyOf, type OperationTable } from "./operation-columns.js";
 import { type Problem, Problems } from "./problems.js";
 import { RecordReader } from "./record.js";
 import { RecordFormat } from "./record-format.js";
@@ -251,6 +251,43 @@ export class HistoryReader {
     transactions.reserve(times);
   }
 
+  /**
+   * The history of a run that goes on, after pieces that end with a whole line. More may follow.
+   * Returns null if they have a problem.
+   */
+  readRunSoFar(): History | null {
+    this.#append(this.#waiting.splice(0));
+    this.#waitingBytes = 0;
+    this.#read(true);
+    const { problems, operations } = this.#input;
+    if (this.#formatProblem !== null) return null;
+
+    const { history } = this.#createHistory(operations.table.copy(), false, []);
+    return problems.count === 0 ? history : null;
+  }
+
+  /** Rewrites the conventions of other tools to those of kvtest, and adds to `assumed` what that took. */
+  #createHistory(table: OperationTable, wasTimed: boolean, assumed: string[]) {
+    const { problems, operations, transactions, records } = this.#input;
+    const rest = operations.rest();
+    const clients = countClients(rest.run);
+    const found =
+      transactions.count === 0
+        ? null
+        : { ...transactions.finish(table.columns(null, clients)), wasTimed };
+
+    unwrapEchoes(table);
+    splitTuples(table, problems, records.hasCalls === true);
+    if (!operations.isRun) assumed.push(...readErrorsAsAnswers(table));
+    const assigned = this.#options.keepResults === true ? 0 : assignUnknownValues(table);
+    if (assigned > 0) {
+      assumed.push(
+        `${formatCount(assigned, "operation")} without a value or an answer may have stored what nobody else did`,
+      );
+    }
+    return { history: historyOf(table.columns(found, clients), rest), found };
+  }
+
   /** Ends the input. Returns the history, or the problems of the input. */
   end(): ReadResult {
     if (this.#formatProblem === null) {
@@ -294,25 +331,7 @@ export class HistoryReader {
     });
     if (problems.count > tolerated) return refusal();
 
-    // Rewrite the conventions of other tools to those of kvtest.
-    const rest = operations.rest();
-    const clients = countClients(rest.run);
-    const found =
-      transactions.count === 0
-        ? null
-        : {
-            ...transactions.finish(table.columns(null, clients)),
-            wasTimed: irregularities.lacksTimeUnit,
-          };
-    unwrapEchoes(table);
-    splitTuples(table, problems, records.hasCalls === true);
-    if (!isRun) assumed.push(...readErrorsAsAnswers(table));
-    const assigned = this.#options.keepResults === true ? 0 : assignUnknownValues(table);
-    if (assigned > 0) {
-      assumed.push(
-        `${formatCount(assigned, "operation")} without a value or an answer may have stored what nobody else did`,
-      );
-    }
+    const { history, found } = this.#createHistory(table, irregularities.lacksTimeUnit, assumed);
 
     // Other tools write Jepsen's format too, and may not keep to its unit.
     const isUnitKnown = isRun || records.hasDates || this.#options.timeUnit !== undefined;
@@ -324,7 +343,6 @@ export class HistoryReader {
 
     if (unusedNames.length > 0) assumed.push(`not used: ${listFirst(unusedNames)}`);
 
-    const history = historyOf(table.columns(found, clients), rest);
     for (const { problem } of [table.keyNames, transactions.keyNames]) {
       if (problem !== null) problems.add(0, problem);
     }

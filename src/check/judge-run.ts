@@ -59,8 +59,8 @@ export type MessageRetention = "around" | "all" | "none";
 export interface JudgeRunOptions extends CheckOptions {
   /** Default: around. */
   readonly messages?: MessageRetention;
-  /** Whether the report is left out if the run is valid or was stopped. Default: no. */
-  readonly isAdditional?: boolean;
+  /** Whether the report is also written if the run is valid or was stopped. Default: yes. */
+  readonly reportsPass?: boolean;
   readonly observer: Pick<RunObserver, "warning">;
 }
 
@@ -118,7 +118,7 @@ export async function judgeRun(
 
   const wasStopped =
     verdict.status === "unknown" && readRunRecord(read.history)?.end === "interrupted";
-  const needsReport = !options.isAdditional || (verdict.status !== "valid" && !wasStopped);
+  const needsReport = options.reportsPass !== false || (verdict.status !== "valid" && !wasStopped);
 
   const steps: readonly (readonly [file: string, write: () => void | Promise<void>])[] = [
     [

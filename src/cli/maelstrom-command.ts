@@ -14,6 +14,7 @@ import type { ResolvedTest, TestSource } from "../core/resolved-test.js";
 import type { TestSpec } from "../core/test-spec.js";
 import { escapeInvisible } from "../diagnosis/format.js";
 import { RUN_FILES } from "../directory/files.js";
+import { updateIndex } from "../directory/update-index.js";
 import { runResolvedTest } from "../harness/run-test.js";
 import { describeMissed, findTargets, type Measurements } from "../maelstrom/challenges.js";
 import { type ClusterObserver, MaelstromCluster } from "../maelstrom/cluster.js";
@@ -216,6 +217,8 @@ async function runOnce(
         },
       },
     });
+
+    updateIndex(flags.out, progress);
 
     const measurements = {
       messagesPerOperation: messagesPerOperation ?? 0,

@@ -15,9 +15,6 @@ import { connectToOutside, OUTSIDE } from "./inside-container.js";
 import { locatePage } from "./pages.js";
 import { hideStatus, showStatus, startDisplay } from "./status.js";
 
-// For a process that calls `runArguments` many times, as the tests do.
-export { withSpareWorkers } from "../search/spare-workers.js";
-
 /**
  * Runs the command that the command line names. Exits with one of the exit codes of kvtest, even
  * after a crash.

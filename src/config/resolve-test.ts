@@ -141,7 +141,7 @@ export function resolveOnCluster(
   // Trials that are written down or chosen by name decide which kinds of faults there are, and how
   // long the run takes.
   const hasNames = written === null && drawn.trials !== undefined && problems.length === 0;
-  const isSearch = hasNames && loaded.isGate === true && namesSearch(drawn.trials);
+  const isSearch = hasNames && loaded.allowsSearch === true && namesSearch(drawn.trials);
   const isNamed = hasNames && !isSearch;
   const nameProblems: string[] = [];
   const fixedTrials = isNamed ? createStandardPlan(input, nameProblems).known : written;

@@ -398,7 +398,7 @@ async function readSuite(given = ".") {
 /** A test that names neither its trials nor its faults would otherwise pass without any fault. */
 function searchByDefault(loaded: TestSource): TestSource {
   const isNamed = [...PLAN_OPTIONS, "nemesis"].some((name) => loaded.options[name] !== undefined);
-  return { ...(isNamed ? loaded : withOptions(loaded, { trials: "all" })), isGate: true };
+  return { ...(isNamed ? loaded : withOptions(loaded, { trials: "all" })), allowsSearch: true };
 }
 
 /** Formats a path like `tests[0].run`. */

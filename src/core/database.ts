@@ -317,8 +317,11 @@ export interface StartContext {
   readonly intactEdgeCases?: readonly string[];
   /** How that cluster has returned them. */
   readonly replyForms?: Measurements["replyForms"];
-  /** Whether the cluster is one of a search. Default: no. */
-  readonly isInSearch?: boolean;
+  /**
+   * Whether a first write may take as long to show as the promises allow. That needs other clusters, which
+   * show whether the store or the definition is to blame for one that never does. Default: no.
+   */
+  readonly allowsLag?: boolean;
   /** Set by callers that run the smoke test of a definition themselves. */
   readonly skipsSmokeTest?: boolean;
   /** When aborted while the nodes start, they are stopped, and the start fails. Default: never. */

@@ -38,8 +38,8 @@ export interface TestSource {
    * exports.
    */
   readonly origin: Origin | null;
-  /** Set for a test of a suite, which is a search unless it names its trials or its faults. */
-  readonly isGate?: true;
+  /** Set if `all` and the names of mixes in `trials` ask for a search, as in a suite. Default: for named trials. */
+  readonly allowsSearch?: true;
   /** Set if its command expects something under every fault, whatever the database promises. */
   readonly expectsMore?: true;
   /** Where a relative path to a schedule of faults begins. Default: the working directory. */

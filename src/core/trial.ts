@@ -438,16 +438,20 @@ export type Measured = Pick<Baseline, "leader" | "failover">;
 /** Says which trials a run has. */
 export interface Plan {
   /**
-   * Whether the trials are the named ones of kvtest, drawn during the run, those of a search, or
-   * written down.
-   */
-  readonly kind: "standard" | "random" | "search" | "written";
-  /**
    * The trials that are expected before the run. The run may still change them, and there are
    * none if they are drawn at random.
    */
   readonly known: readonly Trial[];
   readonly needs: FaultNeeds;
+  /** Whether its faults are drawn, so that one may be impossible when its time comes. Default: all must begin. */
+  readonly drawsFaults?: boolean;
+  /**
+   * Whether each trial chooses its own load and its nodes. Neither a rate nor a leader is then measured
+   * before the first one. Default: no.
+   */
+  readonly choosesLoad?: boolean;
+  /** The kinds of faults that need no effect. Default: those that the test lists. */
+  readonly optionalFaults?: readonly string[];
   /**
    * Yields each trial after receiving the result of the previous trial. Returns what the plan has
    * left out.
@@ -489,7 +493,7 @@ export interface TrialReport {
   readonly failover?: Failover;
   /** Of a walk that asks how many nodes may be down: what it has found in each outage. */
   readonly services?: readonly ServiceWithout[];
-  /** Of a trial that was written down: the situations that it went through, or that are ruled out. */
+  /** Of a rerun: the situations that it went through, or that are ruled out. */
   readonly situations?: readonly string[];
   /** The traits of this trial and of the earlier ones of its cluster, whose harm may show only now. */
   readonly traits?: readonly string[];
@@ -511,6 +515,11 @@ export interface PickedTrial {
   readonly accepted?: readonly string[];
   /** Whether its single requests do without competing clients. Default: no. */
   readonly isSerial?: boolean;
+  /**
+   * Whether it repeats a trial that has failed. Its report then names its situations, and its cluster ends
+   * unless the replicas were seen to agree. Default: no.
+   */
+  readonly isRerun?: boolean;
 }
 
 /**

@@ -129,7 +129,7 @@ async function varySettings(settings: readonly Setting[], fixed: Setting, seed: 
     const options = { ...toOptions(setting), trials: "all" };
     const gate = isWritten
       ? null
-      : resolveTest({ ...withOptions(source, options), isGate: true }, seed);
+      : resolveTest({ ...withOptions(source, options), allowsSearch: true }, seed);
     const resolved = gate?.ok && expectsSomething(gate.value.test) ? gate.value : first;
 
     const name = settings.length > 1 ? formatSetting(hideInOptions(own)) : "campaign";

@@ -133,7 +133,7 @@ async function runAttempt(selected: AttemptPlan, context: TestContext): Promise<
       known: test.known.map(({ defect }) => defect),
     };
     const run: RunCluster = (variant, own) =>
-      context.runner.run(variant, { ...common, ...own }, isSearch(selected));
+      context.runner.run(variant, { ...common, ...own }, { mayShareWorker: isSearch(selected) });
 
     const { status, because, ...joined } = isSearch(selected)
       ? await search({ ...selected, test: { ...test, resolved } }, run, context)

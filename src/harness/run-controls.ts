@@ -14,7 +14,12 @@ export interface RunControls
     | "sought"
     | "known"
     | "measured"
-    | "isAdditional"
+    | "reportsPass"
+    | "progressMs"
+    | "cancelsStart"
+    | "recallsCommit"
+    | "allowsLag"
+    | "mayLackEffects"
     | "messages"
     | "suite"
     | "earlierCommands"
@@ -37,4 +42,12 @@ export interface RunControls
   readonly pickTrial?: PickTrial;
   /** Present if `pickTrial` is. */
   readonly makeRoom?: MakeRoom;
+  /** Whether the notes on this machine are still to be printed. Default: yes. */
+  readonly notesMachine?: boolean;
 }
+
+/** For a run that nobody follows, and whose report nobody reads unless it has found something. */
+export const IN_BACKGROUND = {
+  reportsPass: false,
+  progressMs: 1000,
+} as const satisfies RunControls;

@@ -1,6 +1,5 @@
 /** Runs a test. Every command and every program comes through here. */
 
-import type { CheckOptions } from "../check/judge-options.js";
 import { collectCommands } from "../cluster/commands.js";
 import { describeClock, openHosts } from "../cluster/open-hosts.js";
 import { HAS_PRIVATE_NETWORK, type Obstacle } from "../cluster/private-network.js";
@@ -12,42 +11,20 @@ import { quoteArgument } from "../core/quote-argument.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import { hideInMessage } from "../core/secrets.js";
 import { readOptions } from "../option.js";
-import type { FinishedRun, JudgedHistory } from "../run/result.js";
+import type { FinishedRun } from "../run/result.js";
 import { keepProof } from "./keep-proof.js";
 import { chooseNetwork, requireResources } from "./requirements.js";
 import type { RunControls } from "./run-controls.js";
 import { HAS_FUNCTIONS, packTest, TestWorker } from "./worker.js";
 
-/** For a simulated test, of which only the verdict is wanted. */
-export interface InMemoryOptions extends Pick<CheckOptions, "informational"> {
-  /** No run directory is written. */
-  readonly out: null;
-}
-
 /**
  * Runs a test to its verdict. `library/run.ts` describes this for users.
  * @throws UsageError with all problems of the test or of this machine; NodeStartError
  */
-export function runResolvedTest(
-  resolved: ResolvedTest,
-  options?: RunControls,
-): Promise<FinishedRun>;
-export function runResolvedTest(
-  resolved: ResolvedTest,
-  options: InMemoryOptions,
-): Promise<JudgedHistory>;
 export async function runResolvedTest(
   resolved: ResolvedTest,
-  options: RunControls | InMemoryOptions = {},
-): Promise<FinishedRun | JudgedHistory> {
-  if (options.out === null) {
-    const { runInMemory } = await loadRunner();
-    return runInMemory(
-      { ...resolved, plan: createPlan(resolved) },
-      { allowUntested: allowsUntested(resolved), informational: options.informational },
-    );
-  }
-
+  options: RunControls = {},
+): Promise<FinishedRun> {
   // If the run breaks off, a violation that its history already proves is still reported.
   const result = await keepProof(resolved, options, (observer) =>
     runWithDirectory(resolved, { ...options, observer }),
@@ -55,7 +32,7 @@ export async function runResolvedTest(
   return { ...result, rerun: formatRerun(resolved) };
 }
 
-const allowsUntested = ({ loaded }: ResolvedTest): boolean =>
+export const allowsUntested = ({ loaded }: ResolvedTest): boolean =>
   loaded.options["allowUntested"] === true;
 
 async function runWithDirectory(
@@ -70,6 +47,7 @@ async function runWithDirectory(
     pickTrial,
     makeRoom,
     attend,
+    notesMachine = true,
     ...rest
   } = options;
 
@@ -84,9 +62,8 @@ async function runWithDirectory(
   };
 
   const earlierCommands = [...(options.earlierCommands ?? [])];
-  // A process with a private network is the child that is started below. Its parent has already
-  // printed these notes, and so has the command that runs further clusters.
-  const note = HAS_PRIVATE_NETWORK || options.isAdditional ? () => undefined : observer.note;
+  // A process with a private network has a parent, which has printed these notes.
+  const note = notesMachine && !HAS_PRIVATE_NETWORK ? observer.note : () => undefined;
   const programs = await collectCommands(earlierCommands, () => requireResources(resolved, note));
   // Without an origin, the test has functions that a child process could not load.
   const obstacle = resolved.loaded.origin === null ? CANNOT_MOVE : null;
@@ -139,9 +116,6 @@ async function runWithDirectory(
         attend,
         hosts,
         earlierCommands,
-        // A cluster of a search takes no trial before it is ready, so its start can be
-        // cancelled without losing a verdict.
-        cancelStart: (pickTrial ?? attend) === undefined ? undefined : signal,
         // The run cannot continue without one of its hosts.
         signal: AbortSignal.any([signal, ...(hosts ?? []).map(({ lost }) => lost)]),
       },

@@ -44,8 +44,6 @@ export interface WorkerJob {
 export interface WorkerFunctions {
   run(id: number, job: WorkerJob, picksTrials: boolean): Promise<JobOutcome>;
   abort(id: number): void;
-  /** Replaces the working directory and the environment. */
-  follow(cwd: string, env: NodeJS.ProcessEnv): void;
   close(): void;
 }
 
@@ -126,7 +124,7 @@ export class TestWorker {
       // Errors of sending are ignored, because `ended` reports a process that has ended.
       post: (message: object) => child.connected && child.send(message, () => undefined),
       on: (receive) => void child.on("message", receive),
-      eventNames: ["abort", "follow", "close"],
+      eventNames: ["abort", "close"],
       timeout: -1,
     });
   }
@@ -152,11 +150,6 @@ export class TestWorker {
       signal?.removeEventListener("abort", abort);
       this.#jobs.delete(id);
     }
-  }
-
-  /** Gives a worker without a job the working directory and the environment that a new one would have. */
-  follow(ofPrograms: PreparedPrograms["env"]): void {
-    void this.#rpc.follow(process.cwd(), { ...process.env, ...ofPrograms });
   }
 
   /** Ends a worker that has no job. */

@@ -1,6 +1,6 @@
 /** The library's forms of `kvtest run` and `kvtest report`. */
 
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 import { type NamedResults, nameResults } from "../../checker/checks.js";
 import type { History } from "../../checker/history/operation.js";
 import type { RunVerdict } from "../../checker/judge.js";
@@ -89,6 +89,9 @@ export async function runTest(
   return makeCall(options, caller, async ({ observer, warnings, createSignal }) => {
     const resolved = "loaded" in test ? test : await readTest(test, options, observer.warning);
     const run = await runResolvedTest(resolved, { ...options, observer, signal: createSignal() });
+    // Every file with a definition imports the library, and most run no test.
+    const { updateIndex } = await import("../directory/update-index.js");
+    updateIndex(dirname(run.dir), observer);
     return { ...run, ...describeVerdict(run), warnings: [...warnings] };
   });
 }

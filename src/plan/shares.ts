@@ -216,8 +216,11 @@ export function createSearchPlan(input: PlanInput, problems: string[]): Plan {
   const hasSlowDisks = shares.some(({ effects }) => effects.includes(SLOW_DISK));
   const drawn = findDrawnNeeds(input, hasSlowDisks ? [...faults, "disk"] : faults);
   return {
-    kind: "search",
     known: [],
+    drawsFaults: true,
+    choosesLoad: true,
+    // Nobody has asked for the slow disks of a search.
+    optionalFaults: ["disk"],
     needs: {
       ...findNeeds([], { ...drawn, isRelayed: input.test.nodes.length > 1 }),
       isPlain: !shares.some(({ name }) => name === "data"),

@@ -89,8 +89,8 @@ export function createStandardPlan({ test, database }: PlanInput, problems: stri
 
   if (test.nemesis.random) {
     return {
-      kind: "random",
       known: [],
+      drawsFaults: true,
       needs: {
         ...findNeeds([], { ...findDrawnNeeds(input, kinds), isRelayed: hasWalks(input) }),
         isPlain: true,
@@ -109,7 +109,6 @@ export function createStandardPlan({ test, database }: PlanInput, problems: stri
   // The baseline decides which faults are drawn, unless there are only named trials.
   const hasDrawnFaults = names === undefined || trials.some(isWalk);
   return {
-    kind: "standard",
     known: known.map(createNumbering()),
     needs: {
       ...findNeeds(trials, hasDrawnFaults ? findDrawnNeeds(input, kinds) : undefined),

@@ -17,7 +17,6 @@ import {
 import { wait } from "./cast.js";
 
 export const createWrittenPlan = (trials: readonly Trial[]): Plan => ({
-  kind: "written",
   known: trials,
   needs: {
     ...findNeeds(trials),

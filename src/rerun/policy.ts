@@ -162,7 +162,7 @@ function createJob(
     drawTest: () => target.buildTest(kind, number),
     drawTrial() {
       const trials = target.buildTrials(variant, turn);
-      return { trial: trials.at(-1)!, earlier: trials.slice(0, -1) };
+      return { trial: trials.at(-1)!, earlier: trials.slice(0, -1), isRerun: true };
     },
   };
 }

@@ -34,6 +34,7 @@ import {
   readEarlierBaseline,
   readMessages,
 } from "../directory/run-directory.js";
+import { IN_BACKGROUND } from "../harness/run-controls.js";
 import { formatRunCommand } from "../harness/run-test.js";
 import type { RunSummary } from "../record/cluster.js";
 import { listClusterRecords, type SearchRecord } from "../record/records.js";
@@ -179,10 +180,10 @@ export async function rerunDefect(options: RerunOptions): Promise<EndedReruns> {
           {
             ...controls,
             out: out.clusters,
-            isAdditional: true,
+            ...IN_BACKGROUND,
             measured: controls.measured ?? measured,
           },
-          true,
+          { mayShareWorker: true },
         ),
       onRecord: (_, state) => file.save(state.records, state.others),
       onTick(state) {

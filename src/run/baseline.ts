@@ -62,8 +62,8 @@ export async function measureBaseline(run: ConnectedRun): Promise<Baseline> {
   );
 
   // The leader is only a hint that there is one. A trial that needs it looks for it again.
-  // The trials of a search need neither, so its first fault comes at once.
-  const known = run.plan.kind === "search" ? { rate: null, leader: null } : run.known;
+  // Trials that choose their own load need neither, so their first fault comes at once.
+  const known = run.plan.choosesLoad ? { rate: null, leader: null } : run.earlier?.baseline;
   const baseline = known ?? {
     rate: await measureRate(run, prober),
     leader: await measureLeader(run),

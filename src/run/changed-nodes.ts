@@ -128,7 +128,7 @@ async function awaitRepair(run: Run): Promise<string | null> {
 
   // Replicas that have failed to agree before are unlikely to do so now.
   const isHopeless =
-    run.hasDiverged === true || (findDump(run) !== undefined && changes.unrepaired.size > 0);
+    run.agreement.hasDiverged || (findDump(run) !== undefined && changes.unrepaired.size > 0);
   const usualMs = test.recoveryTimeoutMs ?? Math.max(REPAIR_MS, chooseRecoveryTimeout(run));
   const missing = await awaitReturn(run, {
     nodes,

@@ -73,7 +73,7 @@ export async function readBack(run: Run, trial: Trial): Promise<boolean> {
     for (const key of allButFirst) tracker.settledKeys.add(key);
   }
   tracker.recentKeys.clear();
-  workBetweenTrials(run, () => run.onReadBack?.(isRead && isSettled));
+  workBetweenTrials(run, () => run.checks.afterReadBack(isRead && isSettled));
   return isRead && !tracker.hasFailed && !run.signal.aborted;
 }
 
@@ -155,7 +155,7 @@ async function readKeys(
 
     await runReads(run, again);
     // If that violation is all that the run is for, the check ends the wait.
-    workBetweenTrials(run, () => run.hasViolation?.());
+    workBetweenTrials(run, () => run.checks.hasViolation());
   });
   return { isRead: isRead ?? (await readEach()), isSettled };
 }

@@ -50,7 +50,7 @@ export async function awaitRecovery(run: Run, options: RecoveryOptions): Promise
     observer.phase("recover", "");
 
     // The cluster reports each node that does not start again as an exit.
-    const decided = AbortSignal.any([signal, run.refuted?.signal ?? signal]);
+    const decided = AbortSignal.any([signal, run.checks.refuted]);
     const down = (await cluster.restartNodes?.(decided, findRecoveryLimit(run))) ?? [];
     if (down.length > 0) return false;
 
@@ -144,7 +144,7 @@ class Recovery implements ServiceWait {
   readonly explain = async (): Promise<string> => {
     const lost = this.listLost();
     const isRefused = lost.length > 0 && lost.every(({ error }) => isMismatchError(error));
-    this.#isRefuted = isRefused && this.#run.hasViolation?.() === true;
+    this.#isRefuted = isRefused && this.#run.checks.hasViolation();
     return this.#isRefuted ? "" : explainLost(this.#run, lost);
   };
 

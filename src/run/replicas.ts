@@ -40,7 +40,7 @@ export async function chooseReplicas(run: Run, isLast: boolean): Promise<Replica
   const isExpected = test.expectedChecks.includes("converges");
   const canDump =
     dump !== undefined &&
-    run.isDumpPartial !== true &&
+    !run.agreement.isDumpPartial &&
     workload.methods === undefined &&
     (prober !== null || workload.check !== undefined || isExpected);
   const canRead =

@@ -1,9 +1,7 @@
 /** What a run returns. */
 
-import type { History } from "../../checker/history/operation.js";
-import type { RunVerdict } from "../../checker/judge.js";
 import type { JudgedRun } from "../check/judge-run.js";
-import type { RunConfig, TestSpec } from "../core/test-spec.js";
+import type { RunConfig } from "../core/test-spec.js";
 
 /** The outcome of a run. */
 export interface FinishedRun extends JudgedRun {
@@ -18,11 +16,4 @@ export interface FinishedRun extends JudgedRun {
    * For a test that no file exports: the command that runs this program again with the same seed.
    */
   readonly rerun?: string;
-}
-
-/** What a run leaves if it has no directory. */
-export interface JudgedHistory {
-  readonly config: TestSpec;
-  readonly history: History;
-  readonly verdict: RunVerdict;
 }

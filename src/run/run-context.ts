@@ -6,7 +6,7 @@
 
 import { errorMessage } from "../../checker/base/text.js";
 import type { History } from "../../checker/history/operation.js";
-import type { Baseline, Failover, RunStarted } from "../../checker/run/run-record.js";
+import type { Baseline, RunStarted } from "../../checker/run/run-record.js";
 import { effectsOf } from "../../checker/run/tested.js";
 import type { System, Time, UndoJournal } from "../../nemesis/index.js";
 import { nameClient } from "../../nemesis/system.js";
@@ -19,7 +19,7 @@ import type { Measurements, RunObserver } from "../core/observer.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import { hideSecrets } from "../core/secrets.js";
 import { hasStandardTrials, isRegister, needsSessions } from "../core/test-spec.js";
-import { isWait, type MakeRoom, type PickTrial, type Plan, type Trial } from "../core/trial.js";
+import { isWait, type MakeRoom, type Plan, type Trial } from "../core/trial.js";
 import type { HistoryWriter } from "../directory/history-writer.js";
 import { findProbe, type WorkloadParameters } from "../workload/workload.js";
 import { ClientThreads } from "./interpreter.js";
@@ -27,14 +27,17 @@ import { Pacer } from "./pacer.js";
 import { type ProbeKind, Prober } from "./prober.js";
 import { RateController } from "./rate.js";
 import { RunTracker } from "./run-tracker.js";
+import type { NextTrial, TrialSource } from "./trial-source.js";
 
 /** What the caller of `runTrials` provides. */
 export interface RunInput extends Omit<ResolvedTest, "loaded">, StartedDatabase {
   readonly plan: Plan;
-  /** Present if the cluster is one of a search, which then chooses its trials. */
-  readonly pickTrial?: PickTrial;
-  /** Present if `pickTrial` is. */
+  /** Says where the trials come from, once the baseline is known. */
+  readonly openSource: (run: Run) => TrialSource;
+  /** Present if other clusters share the machine. */
   readonly makeRoom?: MakeRoom;
+  /** Whether the faults may all be without effect, because other clusters can show that. Default: no. */
+  readonly mayLackEffects?: boolean;
   /** Present if a person attends the run. */
   readonly hold?: RunHold;
   readonly journal: UndoJournal;
@@ -46,36 +49,30 @@ export interface RunInput extends Omit<ResolvedTest, "loaded">, StartedDatabase 
   readonly signal: AbortSignal;
   /** When aborted, the current trial ends early, and the last read-back follows. */
   readonly endTrials: AbortSignal;
-  /**
-   * Aborted with `endTrials` if a violation is the reason. The verdict is then certain, so no wait
-   * is long.
-   */
-  readonly refuted?: AbortController;
-  /** Whether the defect that a rerun looks for has shown. The last read-back is then left out. */
-  readonly hasShownSought?: () => boolean;
-  /** The failover that an earlier cluster of the same database has shown, if there was one. */
-  readonly failover?: Failover;
-  /** Likewise, its rate and whether it has a leader. */
-  readonly known?: Measurements["baseline"];
-  /** Set once the replicas were seen to diverge, so that no later wait can change that verdict. */
-  hasDiverged?: boolean;
+  readonly checks: RunChecks;
+  /** What earlier clusters of the same database have shown. Default: nothing. */
+  readonly earlier?: Measurements;
   /** Where the nodes and the run keep their files, if they have any. */
   readonly dir?: string;
   /** Gets the trials so far whenever one begins or ends. */
   readonly onTrials?: (trials: readonly Trial[]) => void;
-  /**
-   * Called after each read-back between two trials. `isSettled` says whether the replicas had come
-   * to rest before it.
-   */
-  readonly onReadBack?: (isSettled: boolean) => void;
-  /** Checks the history so far, which holds up the clients. */
-  readonly hasViolation?: () => boolean;
-  /** From now on, `hasViolation` passes over the defects with these signatures. */
-  readonly accept?: (signatures: readonly string[]) => void;
+}
+
+/** What the history says while its run goes on. Each question holds up the clients. */
+export interface RunChecks {
+  /** Aborted once a violation has ended the trials. The verdict is then certain, so no wait is long. */
+  readonly refuted: AbortSignal;
+  /** Whether the defect that a rerun looks for has shown. The last read-back is then left out. */
+  readonly hasShownSought: boolean;
   /** Whether a check has passed over a defect that may be known, and after which the cluster does not go on. */
-  readonly hasShownKnown?: () => boolean;
+  readonly hasShownKnown: boolean;
   /** Returns the history so far, or null if it cannot be read. */
-  readonly readHistory?: () => History | null;
+  readHistory(): History | null;
+  hasViolation(): boolean;
+  /** From now on, `hasViolation` passes over the defects with these signatures. */
+  accept(signatures: readonly string[]): void;
+  /** Follows a read-back between two trials. `isSettled`: whether the replicas had come to rest before it. */
+  afterReadBack(isSettled: boolean): void;
 }
 
 /** A cluster with its clients, before any of them has sent an operation of the workload. */
@@ -113,6 +110,16 @@ export class ChangedNodes {
   hasRiskedData = false;
 }
 
+/** What the comparisons of the replicas have shown. It lasts from trial to trial. */
+interface Agreement {
+  /** Set once they were seen to diverge, so that no later wait can change that verdict. */
+  hasDiverged: boolean;
+  /** Whether the latest read-back did not see them agree, although the verdict depends on that. */
+  isLacking: boolean;
+  /** Set once their dumps were seen to leave out keys. */
+  isDumpPartial: boolean;
+}
+
 /** A run whose history has begun. */
 export interface Run extends ConnectedRun {
   /** The failover is added to the baseline when a trial has measured it. */
@@ -121,14 +128,9 @@ export interface Run extends ConnectedRun {
   readonly parameters: WorkloadParameters;
   readonly tracker: RunTracker;
   readonly changes: ChangedNodes;
-  /** Until this time of the run's clock, its search goes on anyway. */
-  searchEndsMs?: number;
-  /** As in the latest `PickedTrial`. */
-  isSerial?: boolean;
-  /** Whether the latest read-back did not see the replicas agree, although the verdict depends on that. */
-  lacksAgreement?: boolean;
-  /** Set once the dumps were seen to leave out keys. */
-  isDumpPartial?: boolean;
+  readonly agreement: Agreement;
+  /** How the latest trial is run. */
+  current: Pick<NextTrial, "isSerial" | "freeUntilMs">;
   /** The load, which continues from trial to trial. */
   readonly pacer: Pacer;
   /** The time of the history at which the load began. */
@@ -179,7 +181,7 @@ function chooseOpenPerClient({ test, workload, plan }: RunInput): number {
   const { rate, concurrency } = test;
   const waitsForReplies =
     needsSessions(test) || workload.isSessionless !== true || plan.needs.clients.length > 0;
-  const isClosedLoop = rate === null && plan.kind !== "search";
+  const isClosedLoop = rate === null && plan.choosesLoad !== true;
   if (isClosedLoop || concurrency === 1 || waitsForReplies) return 1;
   return Math.max(1, Math.min(OPEN_PER_CLIENT, Math.floor(CONNECTIONS_MAX / concurrency)));
 }
@@ -239,7 +241,7 @@ export function beginRun(connected: ConnectedRun, baseline: Baseline): Run {
     measuresStaleness: test.nemesis.onlyMeasures,
   };
 
-  const tracker = new RunTracker(workload, baseline, connected.refuted?.signal);
+  const tracker = new RunTracker(workload, baseline, connected.checks.refuted);
   const enough = new AbortController();
   history.listen((event) => {
     tracker.add(event);
@@ -270,6 +272,12 @@ export function beginRun(connected: ConnectedRun, baseline: Baseline): Run {
     parameters,
     tracker,
     changes: new ChangedNodes(),
+    agreement: {
+      hasDiverged: connected.earlier?.hasDiverged ?? false,
+      isLacking: false,
+      isDumpPartial: false,
+    },
+    current: {},
     pacer,
     startNs: history.now(),
   };
@@ -300,12 +308,11 @@ function describeRun(run: ConnectedRun, rate: number | null): RunStarted {
   };
 }
 
-/** The kinds of faults that need no effect. In a search, one cluster must show it, and not each. */
-function listOptional({ test: { nemesis }, plan, pickTrial, database }: RunInput) {
-  // Nobody has asked for the slow disks of a search.
-  if (pickTrial) return [...new Set([...nemesis.faults, ...plan.needs.kinds, "disk"])];
+/** The kinds of faults that need no effect. */
+function listOptional({ test: { nemesis }, plan, mayLackEffects, database }: RunInput) {
+  if (mayLackEffects) return [...new Set([...nemesis.faults, ...plan.needs.kinds, "disk"])];
   if (database.writeSchedule) return nemesis.faults;
-  return plan.kind === "search" ? ["disk"] : (nemesis.optional ?? []);
+  return plan.optionalFaults ?? nemesis.optional ?? [];
 }
 
 /** The faults of a trial, as far as a person may end them. */

@@ -33,10 +33,18 @@ export interface RunOptions {
   readonly known?: readonly string[];
   /** What earlier clusters of the same database have shown. Default: nothing. */
   readonly measured?: Measurements;
-  /** Set for the later clusters of a test, which get a report only if they have found something. */
-  readonly isAdditional?: boolean;
-  /** When aborted while the nodes start, they are stopped, and the start fails. Default: never. */
-  readonly cancelStart?: AbortSignal;
+  /** Whether it gets a report even if it has found nothing. Default: yes. */
+  readonly reportsPass?: boolean;
+  /** The interval at which its progress is passed on, and its logs are searched. Default: ten times a second. */
+  readonly progressMs?: number;
+  /** Whether `signal` also stops nodes that are starting, so that the run leaves nothing. Default: no. */
+  readonly cancelsStart?: boolean;
+  /** Whether it has the commit that this process has read last. Default: git is asked. */
+  readonly recallsCommit?: boolean;
+  /** As in `StartContext`. */
+  readonly allowsLag?: boolean;
+  /** As in `RunInput`. */
+  readonly mayLackEffects?: boolean;
   /**
    * Which link messages to keep: those around a violation (default), all (the latest 131,072), or
    * none.

@@ -31,7 +31,6 @@ import {
   measuresFailover,
   needsSyncs,
   type Trial,
-  type TrialResult,
   UNCOUNTED_MESSAGES,
 } from "../core/trial.js";
 import type { RequestKind } from "../workload/generator.js";
@@ -46,6 +45,7 @@ import { drawsRequests, SentRequests } from "./sent-requests.js";
 import { ANY_WRITE, awaitServed, listLostWriting, type ServiceWait } from "./serving.js";
 import { timeService } from "./time-service.js";
 import { TrialFaults } from "./trial-faults.js";
+import type { TrialOutcome } from "./trial-source.js";
 import {
   choosePatience,
   chooseProgressTimeout,
@@ -56,26 +56,6 @@ import {
   waitFor,
 } from "./wait-for.js";
 import { watchStarvation } from "./watches.js";
-
-export interface TrialOutcome extends Pick<TrialResult, "effective" | "outages"> {
-  /** The instructions that began. */
-  readonly actions: readonly Instruction[];
-  /** As in `Trial`. */
-  readonly sent?: Trial["sent"];
-  /** What the trial left out, because the database did not acknowledge writes in time. */
-  readonly untested: readonly Remark[];
-  /** Whether the time of the trial was over before its end. */
-  readonly isCut: boolean;
-  /** Whether a wait for writes or probes was in vain. */
-  readonly hasStalled: boolean;
-  /** Of a walk that asks how many nodes may be down: the starvation of the nodes in that wait. */
-  readonly starvedShare?: number;
-  /**
-   * Whether the trial ran to its end and the database serves again, so that another trial can
-   * follow.
-   */
-  readonly hasRecovered: boolean;
-}
 
 /** Runs one trial. Afterwards all faults are reverted, and the clients have stopped. */
 export async function runTrial(run: Run, trial: Trial): Promise<TrialOutcome> {
@@ -92,9 +72,7 @@ export async function runTrial(run: Run, trial: Trial): Promise<TrialOutcome> {
   // The faults that must begin. A drawn fault may turn out to be impossible when its time comes,
   // and a trial may end at a recovery.
   const planned =
-    ["random", "search"].includes(run.plan.kind) || isWalk(trial)
-      ? []
-      : listFaults([trial]).map(({ id }) => id);
+    run.plan.drawsFaults === true || isWalk(trial) ? [] : listFaults([trial]).map(({ id }) => id);
   const mayEndEarly = hasInstruction(trial, "await-recovery");
   const faults = mayEndEarly ? planned.slice(0, 1) : planned;
   run.history.record("trial", {
@@ -647,7 +625,7 @@ class ActionInterpreter {
     const { pacer, history, workload, database, parameters, rate } = this.#run;
     rate.follow(requests);
     if (requests === "none") {
-      const { isSerial } = this.#whole;
+      const { isSerial } = this.#whole.current;
       const single = workload.walk?.({ ...parameters, first: history.counts.invoke, isSerial });
       pacer.substitute = single && fitToDatabase(single, workload, database.support);
       history.record("quiet", null);

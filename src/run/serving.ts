@@ -91,7 +91,7 @@ export async function awaitServed(
     const ownMs = wait.timeoutMs();
     const mayBeParked = isParked || time.nowMs() - startMs < ownMs;
     const mayGoOn = mayBeParked && isRecovery() && run.test.recoveryTimeoutMs === undefined;
-    return Math.max(ownMs, mayGoOn ? (run.searchEndsMs ?? 0) - startMs : 0);
+    return Math.max(ownMs, mayGoOn ? (run.current.freeUntilMs ?? 0) - startMs : 0);
   };
 
   const poll: Wait["poll"] = async () => {
@@ -169,8 +169,8 @@ async function isStillStarved(run: Run): Promise<boolean> {
 }
 
 /** Whether the checkers would blame the load of the machine for a wait that has just ended. */
-function wasBusy({ history, readHistory }: Run, waitedMs: number, load: WaitLoad): boolean {
-  const soFar = readHistory?.();
+function wasBusy({ history, checks }: Run, waitedMs: number, load: WaitLoad): boolean {
+  const soFar = checks.readHistory();
   const { late = [] } = (soFar && readRunRecord(soFar)) ?? {};
   const ended = { ...load, waitedMs, index: history.events, time: history.now() };
   return blameMachine({ late, unwritable: null }, ended) !== null;
@@ -344,7 +344,7 @@ export async function restartIfStuck(run: Run, restart: () => Promise<void>): Pr
     cluster.restartNodes !== undefined &&
     support.faults.kinds.includes("kill") &&
     !tolerance.withoutFaults?.some((name) => name === "kill" || name === "kill-all");
-  const soFar = isAllowed && tracker.hasFailed && !signal.aborted && run.readHistory?.();
+  const soFar = isAllowed && tracker.hasFailed && !signal.aborted && run.checks.readHistory();
   const record = soFar && readRunRecord(soFar);
   if (!record || record.restarted || checkRecovery(soFar, record)?.status !== "invalid") return;
 

@@ -15,7 +15,7 @@
 import { findDetails } from "../../checker/checks.js";
 import type { TrialEnd } from "../core/trial.js";
 import { readSuspicion, UsageError } from "../core/usage-error.js";
-import type { ClusterEnd, Sign } from "../record/cluster.js";
+import type { ClusterEnd, ClusterRecord, Sign } from "../record/cluster.js";
 import type { TrialRecord } from "../record/trial.js";
 import type { FinishedRun } from "../run/result.js";
 import type { ClusterState, Job } from "./policy.js";
@@ -34,6 +34,8 @@ export interface Cluster {
   readonly number: number;
   /** The job that it has started for. Its later jobs have the same subject and group. */
   readonly first: Job;
+  /** As in its record: that job, if it is a whole test with trials of its own. */
+  readonly whole: ClusterRecord["whole"];
   /** A simulated cluster gets its only job before it starts. */
   readonly isSimulated: boolean;
   readonly startedMs: number;
@@ -62,9 +64,6 @@ export const stopCluster = ({ stop }: Cluster, reason: StopReason): void => stop
 /** Undefined unless the search has stopped the cluster. The cast is safe, because only `stopCluster` does. */
 export const readStopReason = ({ stop }: Cluster): StopReason | undefined =>
   stop.signal.reason as StopReason | undefined;
-
-/** Whether the cluster runs the trials of its own test, and gets none from the search. */
-export const hasOwnTrials = ({ first }: Cluster): boolean => first.drawTrial === undefined;
 
 export const describeCluster = (cluster: Cluster, nowMs: number): ClusterState => ({
   number: cluster.number,

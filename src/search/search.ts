@@ -15,6 +15,7 @@ import { outlinePass } from "../diagnosis/outline.js";
 import { nameSignature } from "../diagnosis/signature.js";
 import { describeExample } from "../diagnosis/story-text.js";
 import type { RunControls } from "../harness/run-controls.js";
+import { IN_BACKGROUND } from "../harness/run-controls.js";
 import { describeRunError } from "../harness/worker.js";
 import {
   blamesDefinition,
@@ -37,7 +38,6 @@ import {
   AGE_MAX_MS,
   type Cluster,
   describeCluster,
-  hasOwnTrials,
   nameClusterEnd,
   nameTrialEnd,
   type RunOutcome,
@@ -89,6 +89,17 @@ export async function runSearch(options: SearchOptions): Promise<EndedSearch> {
   }).finally(() => clearInterval(ticks));
   return { records: search.records, mistake: search.mistake };
 }
+
+/**
+ * A cluster that gets its trials from the search takes none before it is ready, so its start can be
+ * cancelled without losing a verdict. And other clusters make up for what it cannot show.
+ */
+const PICKED_TRIALS = {
+  cancelsStart: true,
+  recallsCommit: true,
+  allowsLag: true,
+  mayLackEffects: true,
+} as const satisfies RunControls;
 
 const TICK_MS = 1000;
 /**
@@ -233,6 +244,7 @@ class Search {
       stop: new AbortController(),
       slot,
       job,
+      whole: job.drawTrial === undefined ? job.label : undefined,
       jobBeganMs: job.drawTrial === undefined ? performance.now() : null,
       neighbours: 0,
       served: { count: 0, atMs: 0, silentMs: 0 },
@@ -258,11 +270,12 @@ class Search {
       id: String(number + 1),
       signal,
       observer: this.#observe(cluster),
-      isAdditional: this.#reporter !== cluster,
-      pickTrial: hasOwnTrials(cluster) ? undefined : pickTrial,
-      makeRoom: hasOwnTrials(cluster)
-        ? undefined
-        : (stopsParked) => this.#makeRoom(cluster, signal, stopsParked),
+      ...(this.#reporter !== cluster && IN_BACKGROUND),
+      ...(job.drawTrial && {
+        ...PICKED_TRIALS,
+        pickTrial,
+        makeRoom: (stopsParked) => this.#makeRoom(cluster, signal, stopsParked),
+      }),
       ...own,
       failFast: (failFast && !this.#awaitsRecords) || own?.failFast === true,
     };
@@ -389,14 +402,14 @@ class Search {
   }
 
   #endCluster(cluster: Cluster, outcome: RunOutcome, end: ClusterEnd): void {
-    const { number, first, neighbours, job, jobBeganMs } = cluster;
+    const { number, first, neighbours, job, jobBeganMs, whole } = cluster;
     const run = "error" in outcome ? null : outcome;
     const status = end.kind === "judged" ? run!.verdict.status : "unknown";
     if (status !== "valid" && this.#reporter === cluster) this.#reporter = null;
 
     // A cluster that was stopped before its history began has shown nothing.
     if (end.kind === "stopped" && run === null) return;
-    if (end.kind !== "stopped" && job !== null && jobBeganMs !== null && !hasOwnTrials(cluster)) {
+    if (end.kind !== "stopped" && job !== null && jobBeganMs !== null && whole === undefined) {
       this.#endTrial(cluster, { effects: [], end: "cut", isLast: true });
     }
     if (end.kind !== "stopped" && cluster.withheld) this.#record(cluster.withheld);
@@ -412,7 +425,7 @@ class Search {
       because: "error" in outcome ? describeRunError(outcome.error) : outcome.verdict.because,
       tookMs: Math.round(performance.now() - cluster.startedMs),
       first: first.label,
-      whole: hasOwnTrials(cluster) ? first.label : undefined,
+      whole,
       endedMs: Math.round(performance.now() - this.#beganMs),
       summary: run === null ? undefined : this.#summarize(cluster, run, end),
     };
@@ -437,7 +450,7 @@ class Search {
   #summarize(cluster: Cluster, run: FinishedRun, end: ClusterEnd): RunSummary {
     const { summarize = summarizeRun, signal, known = [] } = this.#options;
     const trials = listTrialRecords(this.records).filter((one) => one.cluster === cluster.number);
-    const found = addTraits(summarize(run), trials, hasOwnTrials(cluster));
+    const found = addTraits(summarize(run), trials, cluster.whole !== undefined);
     // Such a cluster is a part of a pass, and may be the only one that says what that has left out.
     const isKnown = hasOnlyKnown(known, { status: run.verdict.status, summary: found });
     const summary = isKnown

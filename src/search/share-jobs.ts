@@ -52,7 +52,12 @@ export function createJob(label: JobLabel, plan: SharePlan, state: SearchState):
       label: { ...label, isKept: true, avoids: undefined, suspects: undefined },
       subject,
       drawTest: share.drawTest,
-      drawTrial: () => ({ ...share.pickTrial(label.number), accepted: label.accepted, leftMs }),
+      drawTrial: () => ({
+        ...share.pickTrial(label.number),
+        accepted: label.accepted,
+        leftMs,
+        isRerun: true,
+      }),
     };
   }
 

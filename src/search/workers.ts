@@ -19,7 +19,6 @@ import { packTest, TestWorker } from "../harness/worker.js";
 import { REFERENCE } from "../reference/reference.js";
 import type { FinishedRun } from "../run/result.js";
 import { countCores } from "./machine.js";
-import { findSpareWorkers, type SpareWorker } from "./spare-workers.js";
 
 interface RunnerOptions {
   /** The name under which the workers appear in the list of processes. */
@@ -35,7 +34,7 @@ interface RunnerOptions {
   readonly comparesLatencies?: boolean;
 }
 
-/** Calls `work` with a new runner. When the promise settles, no worker is left but the spare ones. */
+/** Calls `work` with a new runner. When the promise settles, no worker is left. */
 export async function withRunner<T>(
   options: RunnerOptions,
   work: (runner: Runner) => Promise<T>,
@@ -60,6 +59,12 @@ interface SharedWorker {
   runs: number;
 }
 
+interface IdleWorker {
+  readonly worker: TestWorker;
+  /** Equal for workers that can do the same jobs. */
+  readonly kind: string;
+}
+
 type RunJob = (worker: TestWorker) => Promise<FinishedRun>;
 
 export class Runner {
@@ -69,9 +74,7 @@ export class Runner {
   /** Each worker that has not ended, with its kind. */
   readonly #workers = new Map<TestWorker, string>();
   /** The workers that have no run, and can take another one. */
-  readonly #idle: SpareWorker[] = [];
-  /** Where the idle workers go in the end. Null if they end with this runner. */
-  readonly #spares = findSpareWorkers();
+  readonly #idle: IdleWorker[] = [];
   readonly #shared = new Set<SharedWorker>();
 
   constructor(options: RunnerOptions) {
@@ -79,8 +82,12 @@ export class Runner {
     this.#guardian = new Guardian(options.label);
   }
 
-  /** Does what `runResolvedTest` does, in a worker. A cluster of a search may share that. */
-  run(test: ResolvedTest, controls: RunControls, isInSearch = false): Promise<FinishedRun> {
+  /** Does what `runResolvedTest` does, in a worker. With `mayShareWorker`, other clusters may run there too. */
+  run(
+    test: ResolvedTest,
+    controls: RunControls,
+    { mayShareWorker = false } = {},
+  ): Promise<FinishedRun> {
     const { signal: own, observer: _, pickTrial, makeRoom, ...options } = controls;
     const signal = AbortSignal.any([this.#options.signal, own ?? this.#options.signal]);
     const sharesWorker = canShareWorker(test);
@@ -88,15 +95,15 @@ export class Runner {
       const job = { test: packTest(test), options, sharesWorker };
       const run = (worker: TestWorker) =>
         worker.run(job, { signal, observer, pickTrial, makeRoom });
-      return isInSearch && sharesWorker ? this.#runShared(test, run) : this.#runAlone(test, run);
+      return mayShareWorker && sharesWorker
+        ? this.#runShared(test, run)
+        : this.#runAlone(test, run);
     });
   }
 
   async close(): Promise<void> {
     const idle = this.#idle.filter(({ worker }) => this.#workers.has(worker));
-    if (this.#spares === null) await Promise.all(idle.map(({ worker }) => worker.close()));
-    else for (const { worker } of idle) this.#forget(worker);
-    this.#spares?.push(...idle);
+    await Promise.all(idle.map(({ worker }) => worker.close()));
 
     for (const { child } of this.#workers.keys()) killChild(child);
     await Promise.all([...this.#workers.keys()].map(({ ended }) => ended));
@@ -152,17 +159,11 @@ export class Runner {
     const programs = await requireResources(test, () => undefined);
     const privateNetwork = (await isPrivate(test)) ? (programs?.env ?? {}) : null;
     const kind = JSON.stringify([privateNetwork, output, test.test.simulated]);
-    const isReused = this.#reusesWorkers(test);
 
-    const idle = isReused ? takeWorker(this.#idle, kind) : undefined;
+    const idle = this.#reusesWorkers(test) ? takeWorker(this.#idle, kind) : undefined;
     if (idle !== undefined) return idle;
 
-    const spares = isReused ? this.#spares : null;
-    const spare = takeWorker(spares ?? [], kind);
-    // A worker that may outlive this runner does not bear its name.
-    const worker = spare ?? new TestWorker({ privateNetwork, output, label: spares ? "" : label });
-    spare?.follow(privateNetwork ?? {});
-
+    const worker = new TestWorker({ privateNetwork, output, label });
     const { pid } = worker.child;
     this.#workers.set(worker, kind);
     if (pid !== undefined) this.#guardian.watch(pid, { group: pid });
@@ -186,7 +187,7 @@ export class Runner {
 }
 
 /** Removes a living worker of this kind from the list, and returns it. */
-function takeWorker(idle: SpareWorker[], kind: string): TestWorker | undefined {
+function takeWorker(idle: IdleWorker[], kind: string): TestWorker | undefined {
   const index = idle.findLastIndex((one) => one.kind === kind && one.worker.child.connected);
   return index === -1 ? undefined : idle.splice(index, 1)[0]!.worker;
 }

@@ -3,6 +3,7 @@
 import type { Attend, HoldAnswer, HoldOrder, HoldStop } from "../core/hold.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import type { RunControls } from "../harness/run-controls.js";
+import { IN_BACKGROUND } from "../harness/run-controls.js";
 import { runResolvedTest } from "../harness/run-test.js";
 
 type HoldEvent = Parameters<Attend>[0];
@@ -22,8 +23,9 @@ export class HeldRun {
     const run = runResolvedTest(resolved, {
       ...controls,
       signal,
-      // Nobody waits for its report, and it belongs into no index.
-      isAdditional: true,
+      ...IN_BACKGROUND,
+      notesMachine: false,
+      cancelsStart: true,
       observer: {
         ...controls.observer,
         phase: (name, detail) => void (this.dir ??= name === "start" ? detail : null),

@@ -295,7 +295,7 @@ function planSetting(
 
   const { options } = source;
   const isChosen = (options["trials"] ?? options["faults"]) !== undefined;
-  const gate = { ...source, isGate: true, expectsMore: true } as const;
+  const gate = { ...source, allowsSearch: true, expectsMore: true } as const;
   const resolved = resolve(isChosen ? gate : withOptions(gate, { trials: MIXES }));
   if (resolved === null) return null;
 

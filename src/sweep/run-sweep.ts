@@ -17,6 +17,7 @@ import type { Scorecard } from "../diagnosis/scorecard.js";
 import { nameSignature } from "../diagnosis/signature.js";
 import { CLUSTERS_DIR } from "../directory/files.js";
 import { requireResourcesOfAll } from "../harness/requirements.js";
+import { IN_BACKGROUND } from "../harness/run-controls.js";
 import type { RequestCount, RunSummary, Speed } from "../record/cluster.js";
 import { listClusterRecords, type SearchRecord } from "../record/records.js";
 import { openResultsFile } from "../record/results-file.js";
@@ -173,8 +174,8 @@ export async function runPlannedSweep(
         const measured = { ...given.measured, baseline };
         return runner.run(
           resolved,
-          { ...given, measured, out: clusters, isAdditional: true, observer: own },
-          true,
+          { ...given, measured, out: clusters, ...IN_BACKGROUND, observer: own },
+          { mayShareWorker: true },
         );
       },
     }),

@@ -1,7 +1,6 @@
 /** Runs a command of kvtest in this process, as if the process had been started for it. */
 
 import type * as Program from "../../src/cli/program.js";
-import type { SpareWorker } from "../../src/search/spare-workers.js";
 
 export interface CommandResult {
   readonly exitCode?: number | undefined;
@@ -15,12 +14,9 @@ export interface CommandLine {
   readonly cwd: string;
 }
 
-/** The workers that earlier commands have left. */
-const spares: SpareWorker[] = [];
-
 /** Commands must take turns, because they share the working directory and the output. */
 export async function captureCommand(
-  { runArguments, withSpareWorkers }: typeof Program,
+  { runArguments }: typeof Program,
   { words, cwd }: CommandLine,
 ): Promise<CommandResult> {
   const written = { stdout: "", stderr: "" };
@@ -39,7 +35,7 @@ export async function captureCommand(
   process.argv = [process.execPath, ...words];
   process.chdir(cwd);
   try {
-    const failed = await withSpareWorkers(spares, () => runArguments(words.slice(1)));
+    const failed = await runArguments(words.slice(1));
     // Without the last line break, like execa.
     return {
       exitCode: failed ?? Number(process.exitCode ?? 0),

@@ -1,7 +1,6 @@
 /**
  * Runs commands in *residents*: processes of kvtest that stay for the next command. Half of a short
  * run is the time that Node.js takes to load and compile kvtest, and a resident spends that only once.
- * It keeps its idle workers too.
  *
  * Use this for claims about verdicts and their text. A claim about the process needs `kvtest`: about
  * signals, the terminal, the progress, notes on the machine, or what its end cleans up. So does one about

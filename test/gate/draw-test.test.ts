@@ -9,8 +9,8 @@ import type { ResolvedTest, TestSource } from "../../src/core/resolved-test.js";
 import type { DatabaseDefinition } from "../../src/database/definition.js";
 import { findReached } from "../../src/diagnosis/outline.js";
 import { drawTest } from "../../src/gate/draw-test.js";
-import { runResolvedTest } from "../../src/harness/run-test.js";
 import { listKnownFaults } from "../config/plan-test.js";
+import { runInMemory } from "../run/in-memory.js";
 import { longTest } from "../support/long-tests.js";
 
 type DrawnTest = ResolvedTest & { readonly setting: Setting };
@@ -203,7 +203,7 @@ test("a run counts its restarts", async () => {
     seed: "1",
     faults,
   };
-  const judged = await runResolvedTest(resolveWith(REFERENCE_SOURCE, flags), { out: null });
+  const judged = await runInMemory(resolveWith(REFERENCE_SOURCE, flags));
   expect(findReached([judged.verdict])).toMatchObject({ totals: { restarts: 2 } });
 });
 
@@ -237,10 +237,7 @@ test.each([
     const judge = async (more: object): Promise<string> => {
       const resolved = resolveWith(REFERENCE_SOURCE, flags);
       const nemesis = { ...resolved.test.nemesis, ...more };
-      const { verdict } = await runResolvedTest(
-        { ...resolved, test: { ...resolved.test, nemesis } },
-        { out: null },
-      );
+      const { verdict } = await runInMemory({ ...resolved, test: { ...resolved.test, nemesis } });
       return `${verdict.status}: ${verdict.because}`;
     };
     expect(await judge({})).toMatch(/^unknown/);
@@ -253,7 +250,7 @@ test.each([
 test("a run in which faults left no time for operations is unknown, but the database has recovered", async () => {
   const faults = "at 10ms kill n1 for 3s";
   const flags = { simulate: true, nodes: "1", rate: "200", timeLimit: "3.01", seed: "1", faults };
-  const judged = await runResolvedTest(resolveWith(REFERENCE_SOURCE, flags), { out: null });
+  const judged = await runInMemory(resolveWith(REFERENCE_SOURCE, flags));
   const because = expect.stringContaining("during the trials");
   expect(judged.verdict).toMatchObject({ status: "unknown", because });
   expect(findDetails(judged.verdict.verdicts, "completed")?.recovered).not.toBe(false);

@@ -8,9 +8,9 @@ import { loadDatabase } from "../../src/config/load.js";
 import { withOptions } from "../../src/config/options.js";
 import { requireResolved } from "../../src/config/resolve-test.js";
 import type { ResolvedTest } from "../../src/core/resolved-test.js";
-import { runResolvedTest } from "../../src/harness/run-test.js";
 import { freshDir, kvtestHere } from "../cli/kvtest.js";
 import { listWaits, planReference, toFailover, unfoldPlan } from "../config/plan-test.js";
+import { runInMemory } from "../run/in-memory.js";
 import { longTest } from "../support/long-tests.js";
 
 const RAFT = {
@@ -171,7 +171,7 @@ longTest("a run measures the failover time of its cluster", async () => {
       rate: 20,
       trials: "leader isolated",
     };
-    const { history, verdict } = await runResolvedTest(planReference(options, 1), { out: null });
+    const { history, verdict } = await runInMemory(planReference(options, 1));
     expect(verdict.status).toBe("valid");
     return Math.max(...listOutages(history).map(({ keys }) => findFailoverMs(keys) ?? 0));
   };

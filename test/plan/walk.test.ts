@@ -13,12 +13,12 @@ import {
   UNCOUNTED_MESSAGES,
 } from "../../src/core/trial.js";
 import { findReached } from "../../src/diagnosis/outline.js";
-import { runResolvedTest } from "../../src/harness/run-test.js";
 import { createCast } from "../../src/plan/cast.js";
 import { drawWalk, listMixes, type MixName } from "../../src/plan/mixes.js";
 import { buildWalk } from "../../src/plan/walk.js";
 import { parseWalk } from "../../src/plan/walk-text.js";
 import { planReference, unfoldPlan } from "../config/plan-test.js";
+import { runInMemory } from "../run/in-memory.js";
 import { longTest } from "../support/long-tests.js";
 import { planStore } from "./plan-store.js";
 
@@ -228,11 +228,8 @@ test.each([
 });
 
 const simulate = (options: object, seed = 1) =>
-  runResolvedTest(
+  runInMemory(
     planReference({ simulate: true, nodes: 3, rate: 20, trials: "walk", ...options }, seed),
-    {
-      out: null,
-    },
   );
 
 longTest.each([
@@ -267,10 +264,10 @@ test("a walk whose requests mostly go to an absent node still has a verdict", as
   const resolved = planReference({ simulate: true, mode: "abd", nodes: 3, rate: 20 }, 1);
   const judge = async (more: Partial<Trial>) =>
     (
-      await runResolvedTest(
-        { ...resolved, written: [{ name: "t", purpose: "named", actions, ...more }] },
-        { out: null },
-      )
+      await runInMemory({
+        ...resolved,
+        written: [{ name: "t", purpose: "named", actions, ...more }],
+      })
     ).verdict;
 
   expect((await judge({ purpose: "walk" })).status).toBe("valid");

@@ -1,11 +1,9 @@
 /** Simulates a run in memory, without a run directory or report. */
 
 import type { HistoryEvent } from "../../checker/history/event.js";
-import { NO_UNDO_JOURNAL } from "../../nemesis/host/undo-journal.js";
 import type { Time } from "../../nemesis/time.js";
 import { createPlan } from "../../src/config/choose-plan.js";
 import type { ClusterClients } from "../../src/core/database.js";
-import { SILENT_OBSERVER } from "../../src/core/observer.js";
 import type { ResolvedTest } from "../../src/core/resolved-test.js";
 import type { TestSpec } from "../../src/core/test-spec.js";
 import { HistoryWriter } from "../../src/directory/history-writer.js";
@@ -16,6 +14,7 @@ import {
   type SimulatedClusterOptions,
 } from "../../src/reference/simulated-cluster.js";
 import { runTrials } from "../../src/run/run-trials.js";
+import { leaveAlone } from "../run/in-memory.js";
 
 export interface SimulationSettings extends Pick<SimulatedClusterOptions, "network"> {
   /** Called before the clients start, for faults that are not in the schedule. */
@@ -61,19 +60,12 @@ export async function simulateEvents(
     listener: (event) => events.push(event),
     time: cluster.time,
   });
-  const { signal } = new AbortController();
-  const control = {
-    journal: NO_UNDO_JOURNAL,
-    signal,
-    endTrials: signal,
-    observer: SILENT_OBSERVER,
-  };
   const own = describeClients({ ...store, timeoutMs }, cluster);
   const clients = wrap(own, history, cluster.time, cluster);
   prepare?.(cluster, history);
   await cluster.drive(
     runTrials(
-      { ...runnable, plan: createPlan(runnable), cluster, clients, history, ...control },
+      { ...runnable, plan: createPlan(runnable), cluster, clients, history, ...leaveAlone() },
       prepare && skipBaseline,
     ),
   );

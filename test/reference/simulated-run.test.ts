@@ -5,10 +5,10 @@ import { join } from "node:path";
 import { afterAll, describe, expect, test } from "vitest";
 import type { RunVerdict } from "../../checker/judge.js";
 import { RUN_FILES } from "../../src/directory/archive.js";
-import { runResolvedTest } from "../../src/harness/run-test.js";
-import type { JudgedHistory } from "../../src/run/result.js";
 import { freshDir, kvtest, kvtestHere } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
+import type { JudgedHistory } from "../run/in-memory.js";
+import { runInMemory } from "../run/in-memory.js";
 import { longTest, oneIn } from "../support/long-tests.js";
 import { rounds } from "../support/rounds.js";
 
@@ -16,9 +16,7 @@ const out = freshDir();
 afterAll(() => rmSync(out, { recursive: true, force: true }));
 
 const simulateFlags = (flags: object): Promise<JudgedHistory> =>
-  runResolvedTest(planReference({ timeLimit: "4", rate: "200", ...flags, simulate: true }, 0), {
-    out: null,
-  });
+  runInMemory(planReference({ timeLimit: "4", rate: "200", ...flags, simulate: true }, 0));
 
 const verdictOf = ({ verdict }: JudgedHistory, checker: string): string | undefined =>
   verdict.verdicts.find((one) => one.checker === checker)?.status;

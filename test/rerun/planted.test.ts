@@ -9,6 +9,7 @@ import { runResolvedTest } from "../../src/harness/run-test.js";
 import { rerunDefect } from "../../src/rerun/rerun-defect.js";
 import { freshDir } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
+import { runInMemory } from "../run/in-memory.js";
 
 test("walks shrink to a few steps, which show the bug and which the correct store passes", async () => {
   const options = {
@@ -47,5 +48,5 @@ test("walks shrink to a few steps, which show the bug and which the correct stor
 
   const written = target.buildTrials(firstHit!, firstHit!.turn);
   const correct = { ...planReference(options, shown.seed), written };
-  expect((await runResolvedTest(correct, { out: null })).verdict.status).toBe("valid");
+  expect((await runInMemory(correct)).verdict.status).toBe("valid");
 });

@@ -4,17 +4,12 @@ import { expect, test } from "vitest";
 import { measurePerformance } from "../../checker/run/performance.js";
 import { describeTrialService } from "../../checker/run/performance-text.js";
 import { listTrials } from "../../checker/run/run-record.js";
-import { runResolvedTest } from "../../src/harness/run-test.js";
 import { planReference } from "../config/plan-test.js";
 import { longTest } from "../support/long-tests.js";
+import { runInMemory } from "./in-memory.js";
 
 const simulate = (options: Parameters<typeof planReference>[0]) =>
-  runResolvedTest(
-    planReference({ simulate: true, nodes: 3, rate: 100, timeLimit: 2, ...options }),
-    {
-      out: null,
-    },
-  );
+  runInMemory(planReference({ simulate: true, nodes: 3, rate: 100, timeLimit: 2, ...options }));
 
 const GOSSIP = { mode: "gossip", faults: "at 500ms kill n1 for 1s", expect: "converges" };
 

@@ -5,8 +5,8 @@
 
 import { expect, test } from "vitest";
 import { createPlan } from "../../src/config/choose-plan.js";
-import { runResolvedTest } from "../../src/harness/run-test.js";
 import { planReference } from "../config/plan-test.js";
+import { runInMemory } from "./in-memory.js";
 
 /** `npm run soak` runs more seeds. */
 const SEEDS = Number(process.env["IDLE_PARTITION_SEEDS"] ?? 25);
@@ -30,7 +30,7 @@ test("a partition of idle links is moved to links with traffic, so that it takes
       support: { ...resolved.database.support, hub: undefined },
     };
     const written = createPlan({ ...resolved, database }).known;
-    const { verdict, history } = await runResolvedTest({ ...resolved, written }, { out: null });
+    const { verdict, history } = await runInMemory({ ...resolved, written });
     expect([seed, verdict.status, verdict.because]).toEqual([seed, "valid", expect.any(String)]);
     redrawn += history.faults.filter(({ value }) =>
       JSON.stringify(value).includes('"redrawn"'),

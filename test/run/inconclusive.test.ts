@@ -7,11 +7,9 @@ import { expect, test } from "vitest";
 import type { HistoryEvent } from "../../checker/history/event.js";
 import { pairEvents } from "../../checker/history/pair.js";
 import { judgeHistory, type RunVerdict } from "../../checker/judge.js";
-import { NO_UNDO_JOURNAL } from "../../nemesis/host/undo-journal.js";
 import { FAULT_KINDS, type Fault, type System } from "../../nemesis/index.js";
 import { createJudgeOptions } from "../../src/check/judge-options.js";
 import { createPlan } from "../../src/config/choose-plan.js";
-import { SILENT_OBSERVER } from "../../src/core/observer.js";
 import type { TestCluster } from "../../src/core/test-cluster.js";
 import { HistoryWriter } from "../../src/directory/history-writer.js";
 import { describeClients } from "../../src/reference/reference.js";
@@ -20,6 +18,7 @@ import { runTrials } from "../../src/run/run-trials.js";
 import { planReference, withFaults } from "../config/plan-test.js";
 import { createNoOpSystem, FAULTS, nodes } from "../nemesis/no-op-system.js";
 import { storeOf } from "../reference/simulate.js";
+import { leaveAlone } from "./in-memory.js";
 
 /** Runs two simulated nodes with one fault, which is injected into `system` if given. */
 async function runWith(
@@ -53,13 +52,6 @@ async function runWith(
     listener: (event) => void events.push(event),
     time: testCluster.time,
   });
-  const { signal } = new AbortController();
-  const quiet = {
-    journal: NO_UNDO_JOURNAL,
-    signal,
-    endTrials: signal,
-    observer: SILENT_OBSERVER,
-  };
   await cluster.drive(
     runTrials({
       ...resolved,
@@ -67,7 +59,7 @@ async function runWith(
       cluster: testCluster,
       clients: describeClients(config, cluster),
       history: journal,
-      ...quiet,
+      ...leaveAlone(),
     }),
   );
   const history = pairEvents(events);

@@ -12,6 +12,7 @@ import { wait } from "../../src/plan/cast.js";
 import { freshDir } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
 import { longTest, oneIn } from "../support/long-tests.js";
+import { runInMemory } from "./in-memory.js";
 import { runService, sleep } from "./virtual-service.js";
 
 const CALM: Trial = { name: "calm", purpose: "named", actions: [wait(1000)] };
@@ -175,7 +176,7 @@ longTest(
       rate: 50,
       trials: "one node down",
     });
-    const { history, verdict } = await runResolvedTest(resolved, { out: null });
+    const { history, verdict } = await runInMemory(resolved);
     const [first, ...later] = readRunRecord(history)!.waits.filter(
       ({ outcome }) => outcome !== "agreed",
     );

@@ -10,11 +10,11 @@ import { countSituations } from "../../checker/run/situations.js";
 import { sleep } from "../../nemesis/timeout.js";
 import { createJudgeOptions } from "../../src/check/judge-options.js";
 import { diagnose } from "../../src/diagnosis/violations.js";
-import { runResolvedTest } from "../../src/harness/run-test.js";
 import { PROBE_KEYS } from "../../src/run/prober.js";
 import { planReference } from "../config/plan-test.js";
 import { type SimulationSettings, simulateEvents } from "../reference/simulate.js";
 import { longTest } from "../support/long-tests.js";
+import { runInMemory } from "./in-memory.js";
 
 const NODES = ["n1", "n2", "n3"];
 const findOwner = (key: string): string => NODES[key.charCodeAt(key.length - 1) % NODES.length]!;
@@ -234,7 +234,7 @@ test("a trial from a file that misses its aim runs once more, and is then no pas
   const actions = [{ kind: "await-writes", count: 20 }, pause, { kind: "sleep", ms: 50 }] as const;
   const written = [{ name: "short pause", purpose: "named", aims: ["failover"], actions }] as const;
 
-  const { history, verdict } = await runResolvedTest({ ...resolved, written }, { out: null });
+  const { history, verdict } = await runInMemory({ ...resolved, written });
 
   expect(listTrials(history).map(({ name }) => name)).toEqual(["short pause", "short pause"]);
   expect(verdict.status).toBe("unknown");
@@ -255,7 +255,7 @@ longTest(
       expect: "linearizable",
     });
     const { violations } = diagnose({
-      ...(await runResolvedTest(lagging, { out: null })),
+      ...(await runInMemory(lagging)),
       config: null,
     });
     expect(violations.map(({ violation }) => violation.title)).toEqual([

@@ -11,12 +11,12 @@ import { findFailoverMs, listOutages } from "../../checker/run/outages.js";
 import { readRunRecord } from "../../checker/run/run-record.js";
 import { listKinds } from "../../checker/run/services.js";
 import { createJudgeOptions } from "../../src/check/judge-options.js";
-import { runResolvedTest } from "../../src/harness/run-test.js";
 import { planReference } from "../config/plan-test.js";
 import { simulateEvents } from "../reference/simulate.js";
 import { longTest } from "../support/long-tests.js";
 import { rounds } from "../support/rounds.js";
 import { expectStatus, hideNumbers } from "../support/wording.js";
+import { runInMemory } from "./in-memory.js";
 
 const SMALL = { simulate: true, nodes: 3, rate: 60, concurrency: 6 };
 
@@ -207,7 +207,7 @@ longTest("a trial that names the leader hits the node that leads at that time", 
   const hit = new Set<unknown>();
   for (let seed = 1; seed <= 3; seed++) {
     const options = { ...SMALL, mode: "raft", trials: "leader down, one follower down" };
-    const { history, verdict } = await runResolvedTest(planReference(options, seed), { out: null });
+    const { history, verdict } = await runInMemory(planReference(options, seed));
     expect(verdict.status).toBe("valid");
     for (const { name, from } of readRunRecord(history)!.trials) {
       const begin = history.faults.find(({ index }) => index > from)!;
@@ -230,7 +230,7 @@ longTest(
       mode: "raft",
       trials: "leader down, leader isolated, leader paused",
     };
-    const { history } = await runResolvedTest(planReference(options), { out: null });
+    const { history } = await runInMemory(planReference(options));
     const { trials } = readRunRecord(history)!;
     const leaders = trials.map(
       ({ from }) => history.run!.findLast(({ f, index }) => f === "leader" && index < from)?.value,
@@ -252,7 +252,7 @@ longTest.each([
       trials: "n1 down, n2 isolated, n3 paused",
       set: { "workload.delete-rate": deleteRate },
     };
-    const { history } = await runResolvedTest(planReference(options), { out: null });
+    const { history } = await runInMemory(planReference(options));
     const byKey = new Map<string | null, Operation[]>();
     for (const op of history.operations) addTo(byKey, op.key, op);
     for (const { name, from, reverted, stopped } of readRunRecord(history)!.trials) {
@@ -274,11 +274,8 @@ longTest.each([
 longTest(
   "the keys of a trial are read back before the next one, with a sample of the older keys, and all keys at the end",
   async () => {
-    const { history } = await runResolvedTest(
+    const { history } = await runInMemory(
       planReference({ ...SMALL, trials: "isolated, all nodes down" }, 2),
-      {
-        out: null,
-      },
     );
     const { trials } = readRunRecord(history)!;
     const listKeys = (from: number, to: number) =>
@@ -332,7 +329,7 @@ longTest(
         trials,
         set: { "election-timeout": election },
       };
-      const { history } = await runResolvedTest(planReference(options), { out: null });
+      const { history } = await runInMemory(planReference(options));
       const [begin, end] = history.faults.filter(({ f }) => f === "partition");
       const ms = findFailoverMs(listOutages(history)[0]!.keys) ?? 0;
       return (end!.time - begin!.time) / 1e6 - ms;
@@ -376,12 +373,7 @@ longTest("if keys stay blocked, a node that leaves its own probe unanswered is n
 });
 
 longTest("the reference store passes the whole plan", async () => {
-  const { verdict } = await runResolvedTest(
-    planReference({ ...SMALL, mode: "raft", trials: "all" }),
-    {
-      out: null,
-    },
-  );
+  const { verdict } = await runInMemory(planReference({ ...SMALL, mode: "raft", trials: "all" }));
   expect(`${verdict.status}: ${verdict.because}`).toMatch(
     /^valid: (?=.*all nodes down)(?=.*majority lost)(?=.*walk \(4 times\))/,
   );

@@ -11,7 +11,7 @@ test.each([
 ])("a rerun %s", async (_, hidden, isLast, status) => {
   const reports: TrialReport[] = [];
   const pickTrial: PickTrial = async (ended) => {
-    if (ended === null) return { trial: CALM };
+    if (ended === null) return { trial: CALM, isRerun: true };
     reports.push(ended);
     return null;
   };

@@ -191,6 +191,7 @@ export async function runService(
       failFast,
       sought,
       measured,
+      mayLackEffects: pickTrial !== undefined,
       allowUntested: false,
       command: "kvtest run",
       signal: signal ?? new AbortController().signal,

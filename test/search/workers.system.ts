@@ -3,9 +3,8 @@ import { existsSync, mkdtempSync, readdirSync, rmSync, statSync } from "node:fs"
 import { availableParallelism, tmpdir } from "node:os";
 import { join } from "node:path";
 import { afterEach, beforeEach, expect, test } from "vitest";
-import { type SpareWorker, withSpareWorkers } from "../../src/search/spare-workers.js";
 import { type Runner, withRunner } from "../../src/search/workers.js";
-import { freshDir, listProcesses, program, repoRoot, until } from "../cli/kvtest.js";
+import { listProcesses, program, repoRoot, until } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
 
 let label: string;
@@ -22,7 +21,7 @@ const WEAK = {
   allowUntested: true,
 };
 const runWeak = (runner: Runner, seed: number, timeLimit = "1") =>
-  runner.run(planReference({ ...WEAK, timeLimit }, seed), { out: label, isAdditional: true });
+  runner.run(planReference({ ...WEAK, timeLimit }, seed), { out: label, reportsPass: false });
 
 /** The process ids of the workers, without the guardian. */
 const listWorkers = (): readonly number[] =>
@@ -70,7 +69,7 @@ test("the runs of a search share a worker", async () => {
     const seen = new Set<number>();
     const eventLoopLag = () => listWorkers().forEach((pid) => seen.add(pid));
     const runs = [1, 2].map(() =>
-      runner.run(resolved, { out: label, observer: { eventLoopLag } }, true),
+      runner.run(resolved, { out: label, observer: { eventLoopLag } }, { mayShareWorker: true }),
     );
 
     expect((await Promise.all(runs)).map((run) => run.verdict.status)).toEqual(["valid", "valid"]);
@@ -89,8 +88,8 @@ test.each([
 
   const options = { label, signal: new AbortController().signal, comparesLatencies };
   await withRunner(options, async (runner) => {
-    await runner.run(resolved, { out: label, observer }, true);
-    await runner.run(resolved, { out: label, observer }, true);
+    await runner.run(resolved, { out: label, observer }, { mayShareWorker: true });
+    await runner.run(resolved, { out: label, observer }, { mayShareWorker: true });
   });
   expect([seen.size, listProcesses(label)]).toEqual([count, []]);
 });
@@ -108,31 +107,6 @@ test("two tests in a row share a worker, and two at once do not", async () => {
     expect(listWorkers()).toHaveLength(2);
   });
   expect(listProcesses(label)).toEqual([]);
-});
-
-test("a spare worker serves the next runner, in the working directory of that one", async () => {
-  const spares: SpareWorker[] = [];
-  const runIn = async (cwd: string) => {
-    process.chdir(cwd);
-    await withSpareWorkers(spares, () =>
-      withRunner({ label, signal: new AbortController().signal }, (runner) =>
-        runner.run(planReference({ ...WEAK, timeLimit: "1" }), { out: "runs" }),
-      ),
-    );
-    return spares.map(({ worker }) => worker.child.pid);
-  };
-
-  try {
-    const pids = await runIn(freshDir());
-    expect(pids).toHaveLength(1);
-
-    const second = freshDir();
-    expect(await runIn(second)).toEqual(pids);
-    expect(existsSync(join(second, "runs/latest/verdict.json"))).toBe(true);
-  } finally {
-    process.chdir(repoRoot);
-    await Promise.all(spares.map(({ worker }) => worker.close()));
-  }
 });
 
 /** Enough of a history for a weak store to have returned a stale value. */

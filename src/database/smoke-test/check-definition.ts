@@ -82,7 +82,7 @@ export async function checkDefinition(
       ...options,
       endsAtHang: true,
       // Only other clusters can show that the store is to blame for a missed write, and not the definition.
-      allowedLagMs: context.isInSearch === true ? findAllowedLag(test, definition) : undefined,
+      allowedLagMs: context.allowsLag === true ? findAllowedLag(test, definition) : undefined,
       onMissedWrite: (leftMs) => observer.waiting("missed first write", leftMs),
     });
     if (mistake !== null) {

@@ -10,7 +10,7 @@ import { type History, isDump, isProbe } from "../../../checker/history/operatio
 import { type JudgeOptions, judgeBeginning, judgeHistory } from "../../../checker/judge.js";
 import { readRunRecord } from "../../../checker/run/run-record.js";
 import type { Time } from "../../../nemesis/index.js";
-import { listProvenSignatures } from "../../check/early-check.js";
+import { listProvenSignatures } from "../../check/proven.js";
 import { overrideClient } from "../../core/client.js";
 import type { ClusterClients } from "../../core/database.js";
 import type { Attend, HoldOrder, HoldStop } from "../../core/hold.js";
@@ -160,7 +160,7 @@ export class Hold implements RunHold {
     if (this.#order === null || run.interruption.aborted || !(hasGrown || isFinal)) return null;
     this.#checkedEvents = run.history.events;
 
-    const history = run.readHistory?.();
+    const history = run.checks.readHistory();
     if (!history) return null;
     const { signature } = this.#order;
     const early = isFinal ? null : judgeBeginning(history, this.#judging, false);

@@ -13,7 +13,7 @@ import {
 } from "../../../../checker/index.js";
 import { worstValidity } from "../../../../checker/verdict.js";
 import { type MatrixProperty, PROPERTIES } from "../../../../src/reference/modes/promises.js";
-import type { JudgedHistory } from "../../../../src/run/result.js";
+import type { JudgedHistory } from "../../../run/in-memory.js";
 
 type PropertyFinding = Pick<CheckResult, "status" | "because">;
 type PropertyFindings = { readonly [property in MatrixProperty]: PropertyFinding };

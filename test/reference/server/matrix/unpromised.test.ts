@@ -1,6 +1,5 @@
 import { expect } from "vitest";
 import { toOptions } from "../../../../src/config/axes.js";
-import { runResolvedTest } from "../../../../src/harness/run-test.js";
 import {
   type MatrixFault,
   type MatrixProperty,
@@ -8,6 +7,7 @@ import {
   PROPERTIES,
 } from "../../../../src/reference/modes/promises.js";
 import { planReference } from "../../../config/plan-test.js";
+import { runInMemory } from "../../../run/in-memory.js";
 import { oneIn } from "../../../support/long-tests.js";
 import { evaluateProperties } from "./outcome.js";
 import { COMMON_FLAGS, isPromised, MATRIX_ROWS, toSetting } from "./rows.js";
@@ -24,7 +24,7 @@ async function findViolations(
     { ...toOptions(flags), simulate: true, allowUntested: true },
     seed,
   );
-  const { history, verdict } = await runResolvedTest(resolved, { out: null });
+  const { history, verdict } = await runInMemory(resolved);
   const findings = evaluateProperties(history, verdict);
   return PROPERTIES.filter((property) => findings[property].status === "invalid");
 }

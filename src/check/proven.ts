@@ -1,0 +1,22 @@
+/** What the beginning of a history proves, whatever follows. */
+
+import type { History } from "../../checker/history/operation.js";
+import { type EarlyVerdict } from "../../checker/judge.js";
+import { nameSignature } from "../diagnosis/signature.js";
+import { listSymptoms } from "../diagnosis/symptoms.js";
+
+/** The signatures of the symptoms that no later event can take back. A crash is one of them. */
+export function listProvenSignatures(
+  history: History,
+  { verdict, proven }: EarlyVerdict,
+): string[] {
+  if (verdict.status !== "invalid") return [];
+
+  return listSymptoms({ history, verdict })
+    .filter(({ isRequired }) => isRequired)
+    .filter(
+      ({ checker, pattern }) =>
+        pattern === "crash" || proven.some((one) => one.checker === checker),
+    )
+    .map(nameSignature);
+}
