@@ -13,8 +13,8 @@ import { scoreVerdict } from "../diagnosis/scorecard.js";
 import type { Diagnosis } from "../diagnosis/violations.js";
 import { describeFailure, exitCodeOf, warn } from "./exit.js";
 import { filterHelp } from "./given-options.js";
+import { formatSummary } from "./result-text.js";
 import { showStatus } from "./status.js";
-import { formatSummary } from "./summary.js";
 import { readTerminalStyle } from "./verdict-text.js";
 
 const MORE_OPTIONS = "More options:";

@@ -1,8 +1,9 @@
 /** Formats the defects of a failure, in the same way for `run`, `ci`, `campaign` and `--like`. */
 
 import { join, relative, resolve } from "node:path";
-import { type Defect, describeBaseline, describeCount, labelDefect } from "../diagnosis/defects.js";
+import { type Defect, describeBaseline, labelDefect } from "../diagnosis/defects.js";
 import { capitalize, escapeInvisible } from "../diagnosis/format.js";
+import type { Section } from "../diagnosis/sections.js";
 import { RUN_FILES } from "../directory/files.js";
 
 /** So many defects get their stories. Each further one gets a line. */
@@ -13,16 +14,14 @@ const STORIES_MAX = 3;
  * because the headline has its title.
  *
  * @param shared lines about all of them, such as the answers of the test. They follow the stories.
- * @param label names a defect. Default: with the number of its trials.
  */
 export function formatDefects(
-  defects: readonly Defect[],
+  { defects, names }: Extract<Section, { kind: "defects" }>,
   shared: readonly string[],
-  label: (defect: Defect) => string = describeCount,
 ): readonly string[] {
   const [only] = defects;
   if (only && defects.length === 1) {
-    return ["", ...indent(formatStory(only)), ...shared, ...formatFields(only, label(only))];
+    return ["", ...indent(formatStory(only)), ...shared, ...formatFields(only, names[0]!)];
   }
 
   const stories = defects
@@ -31,12 +30,12 @@ export function formatDefects(
       "",
       formatHeading(defect, place),
       ...indent(formatStory(defect).filter((line) => line !== "")),
-      ...formatFields(defect, label(defect)),
+      ...formatFields(defect, names[place]!),
     ]);
   const listed = defects
     .map(
       (defect, place) =>
-        `${formatHeading(defect, place)} (${label(defect)}): ${escapeInvisible(defect.command)}`,
+        `${formatHeading(defect, place)} (${names[place]}): ${escapeInvisible(defect.command)}`,
     )
     .slice(STORIES_MAX);
   return [...stories, ...(listed.length > 0 ? ["", ...listed] : []), "", ...shared];
@@ -69,6 +68,3 @@ function formatFields(defect: Defect, label: string): readonly string[] {
 
 export const indent = (lines: readonly string[]): readonly string[] =>
   lines.map((line) => line && `  ${line}`);
-
-export const NOT_MEASURED =
-  "Before you change the store, run the line to reproduce it. That measures how often it fails. To stop at the failure and look inside, replace its `run` with `shell`.";

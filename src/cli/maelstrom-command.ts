@@ -31,8 +31,8 @@ import type { FinishedRun } from "../run/result.js";
 import { EXIT, exitCodeOf, UsageError } from "./exit.js";
 import { hideUnlessAll, listGivenOptions } from "./given-options.js";
 import { ProgressLine } from "./progress-line.js";
+import { formatSummary } from "./result-text.js";
 import { handleShutdown } from "./signals.js";
-import { formatSummary } from "./summary.js";
 import { addOptions } from "./test-options.js";
 import { readTerminalStyle } from "./verdict-text.js";
 

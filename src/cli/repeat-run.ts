@@ -6,14 +6,14 @@
 import { realpathSync } from "node:fs";
 import { join, relative, resolve } from "node:path";
 import { pick } from "es-toolkit";
-import { formatCount, formatList } from "../../checker/base/text.js";
+import { formatCount } from "../../checker/base/text.js";
 import { findSuiteFile } from "../config/read-file.js";
 import { readKnownDefects } from "../config/suite.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import { type Defect, RERUN_TIME_MS, SHORT_CONFIRMATION_MS } from "../diagnosis/defects.js";
 import { describeSubject, formatSubject } from "../diagnosis/describe.js";
-import { escapeInvisible } from "../diagnosis/format.js";
 import { joinTitles } from "../diagnosis/outline.js";
+import type { Result } from "../diagnosis/result.js";
 import { RUN_FILES } from "../directory/files.js";
 import { readConfig } from "../directory/run-directory.js";
 import { findDefectInGate } from "../gate/rare-defect.js";
@@ -29,15 +29,14 @@ import { openResultsFile } from "../record/results-file.js";
 import { formatKeepCommand } from "../rerun/keep-walk.js";
 import { type EndedReruns, type RerunProgress, rerunDefect } from "../rerun/rerun-defect.js";
 import { readSearchFlags } from "../search/flags.js";
-import { formatDefects } from "./defects-text.js";
 import { exitCodeOf, UsageError } from "./exit.js";
 import { openReport } from "./open-report.js";
 import { ProgressLine } from "./progress-line.js";
 import { describeReruns, formatRoughly } from "./progress-text.js";
 import { adviseAfterReruns, type RerunAdvice } from "./rerun-advice.js";
+import { formatResult } from "./result-text.js";
 import { handleShutdown } from "./signals.js";
-import { formatExcuses, formatField } from "./summary.js";
-import { paint, readTerminalStyle } from "./verdict-text.js";
+import { readTerminalStyle } from "./verdict-text.js";
 
 export interface RepeatFlags {
   /** The directory of the run. */
@@ -136,7 +135,10 @@ export async function repeatRun(resolved: ResolvedTest, flags: RepeatFlags): Pro
     ...adviseAfterReruns(ended, findDefectInGate(dir, signature)),
     keep: isFixed(ended) ? formatKeepCommand({ dir, signature }, suite?.file ?? null) : null,
   };
-  const text = flags.json === true ? formatJson(ended, advice) : formatResult(ended, advice);
+  const text =
+    flags.json === true
+      ? formatJson(ended, advice)
+      : formatResult(describeResult(ended, advice), readTerminalStyle(), "brief");
   process.stdout.write(`${text}\n`);
 
   if (flags.open === true && shown[0]?.dir) await openReport(join(shown[0].dir, RUN_FILES.report));
@@ -195,35 +197,40 @@ function describeTally({ defect, tally, verdict }: EndedReruns): string {
   return `${defect.name} in ${tally.failed} of ${formatCount(tally.counted, "rerun")}${before}`;
 }
 
-function formatResult(ended: EndedReruns, { nextStep, other, keep }: Advice): string {
-  const { verdict, target, defect, tally, leftOut } = ended;
+function describeResult(ended: EndedReruns, { nextStep, other, keep }: Advice): Result {
+  const { verdict, target, defect, tally, leftOut, accepted, earlierBaseline, excuses } = ended;
   const { status, stage, isShown } = verdict;
-  const style = readTerminalStyle();
-  const field = (name: string, text: string | null) => formatField(name, [text ?? ""], style);
-
   const defects = listShownDefects(ended);
   const seen = defects.filter((one) => one !== defect || isShown);
   const titles = joinTitles(seen.map(({ name, title }) => ({ signature: name, title })));
-  const subject = formatSubject(describeSubject(target.resolved.test));
-  const headline = `${paint(style, status, status.toUpperCase())}  ${escapeInvisible(`${subject}: ${titles || describeTally(ended)}`)}`;
 
   const absence = isFixed(ended) ? "gone" : "not seen";
   const hasComparison = titles !== "" && (stage === "confirming" || !isShown);
+  const comparison = { state: isShown ? "remains" : absence, tally: describeTally(ended) } as const;
   const uncounted = tally.all - tally.counted;
   const prefix = uncounted > 0 ? `${formatCount(uncounted, "rerun")}; the first: ` : "";
   const isLeftOutShown = leftOut !== null && !isShown && !isFixed(ended);
-  const fields = [
-    ...field(isShown ? "remains" : absence, hasComparison ? describeTally(ended) : null),
-    ...field("known", formatList(ended.accepted)),
-    ...field("left out", isLeftOutShown ? prefix + leftOut.split("\n")[0] : null),
-    ...field("earlier", ended.earlierBaseline),
-    ...formatExcuses(ended.excuses, style),
-    ...field("what now", nextStep),
-    ...(other === null ? [] : [`  or try     ${escapeInvisible(other)}`]),
-    ...(keep === null ? [] : [`  keep it    ${escapeInvisible(keep)}`]),
-  ];
-  const ownLine = `  ${defects.length === 0 ? "reproduce" : "again    "}  ${defect.command}`;
-  // The trials of the run that has found a defect would read like a second count of the reruns.
-  const body = defects.length === 0 ? fields : formatDefects(defects, fields, ({ name }) => name);
-  return [headline, ...body, ...(defects.includes(defect) ? [] : [ownLine])].join("\n");
+  return {
+    status,
+    mark: status.toUpperCase(),
+    subject: formatSubject(describeSubject(target.resolved.test)),
+    title: titles || describeTally(ended),
+    verdict: status,
+    reason: "",
+    defects,
+    violations: [],
+    outline: { excuses },
+    logged: [],
+    advice: nextStep ? { text: nextStep } : null,
+    dir: null,
+    command: defects.includes(defect) ? null : defect.command,
+    reruns: {
+      comparison: hasComparison ? comparison : null,
+      accepted,
+      leftOut: isLeftOutShown ? prefix + leftOut.split("\n")[0] : null,
+      earlierBaseline,
+      other,
+      keep,
+    },
+  };
 }

@@ -1,6 +1,5 @@
 /** `kvtest run`: runs one test. */
 
-import { join, relative } from "node:path";
 import { Command, Option } from "commander";
 import { judgeWithoutLimits } from "../check/limits.js";
 import { NodeStartError } from "../cluster/node.js";
@@ -11,21 +10,19 @@ import { quoteArgument } from "../core/quote-argument.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import { HIDDEN } from "../core/secrets.js";
 import { chooseCommand, type TestSpec } from "../core/test-spec.js";
-import { listDefects } from "../diagnosis/defects.js";
 import { describeSubject } from "../diagnosis/describe.js";
-import { RUN_FILES } from "../directory/archive.js";
+import { describeRun } from "../diagnosis/result.js";
 import { readVerdict } from "../directory/run-directory.js";
 import { formatRunCommand } from "../harness/run-test.js";
 import { type RunResult, runTest } from "../library/run.js";
 import type { FinishedRun } from "../run/result.js";
-import { NOT_MEASURED } from "./defects-text.js";
 import { exitCodeOf, UsageError } from "./exit.js";
 import { addProjectDatabase, allowOnly } from "./given-options.js";
 import { planRepetition, splitLike } from "./like.js";
 import { openReport } from "./open-report.js";
 import { ProgressLine } from "./progress-line.js";
+import { formatResult, limitStories } from "./result-text.js";
 import { handleShutdown } from "./signals.js";
-import { formatFailedRun, formatField, formatSummary } from "./summary.js";
 import {
   addOptions,
   formatWorkloads,
@@ -182,7 +179,7 @@ async function runOnce(flags: Flags, args: readonly string[]): Promise<number> {
       signal: shutdown.signal,
       observer: progressLine.observe(shutdown),
     });
-    process.stdout.write(flags.json === true ? formatJson(result) : formatResult(result, flags));
+    process.stdout.write(flags.json === true ? formatJson(result) : formatText(result, flags));
     if (flags.open === true) await openReport(result.page);
     return exitCodeOf(result.status);
   } catch (error) {
@@ -212,32 +209,14 @@ function describeTest(test: TestSpec): string {
   ].join(", ");
 }
 
-function formatResult(result: FinishedRun, { verbose: isVerbose, failFast }: Flags): string {
-  const { dir, config, verdict, interrupted } = result;
-  const here = relative(process.cwd(), dir) || ".";
-  const command = chooseCommand(config, verdict.status);
+function formatText(run: FinishedRun, { verbose, failFast }: Flags): string {
   const style = readTerminalStyle();
-  const isInvalid = verdict.status === "invalid";
+  const result = describeRun(run, { dir: run.dir, columns: limitStories(style), failFast });
   const interruption =
-    interrupted && isInvalid
-      ? ["The run was interrupted, but it had already found a violation.", ""]
-      : [];
-  if (isInvalid && !isVerbose && result.violations.length > 0) {
-    const advice = failFast && config.rerun !== undefined ? [NOT_MEASURED] : [];
-    const failure = formatFailedRun(result, style, formatField("what now", advice, style));
-    return [...interruption, failure, ""].join("\n");
-  }
-
-  const further = listDefects(result).filter((defect) => defect.command !== command);
-  return [
-    ...interruption,
-    formatSummary(result, style, isVerbose),
-    `  report     ${join(here, RUN_FILES.report)}`,
-    ...(isVerbose ? [`  history    ${join(here, RUN_FILES.history)}`] : []),
-    ...(verdict.status === "valid" && !isVerbose ? [] : [`  reproduce  ${command}`]),
-    ...further.map((defect) => `             ${defect.command}`),
-    "",
-  ].join("\n");
+    run.interrupted && result.status === "invalid"
+      ? "The run was interrupted, but it had already found a violation.\n\n"
+      : "";
+  return `${interruption}${formatResult(result, style, verbose ? "full" : "brief")}\n`;
 }
 
 function formatJson(result: RunResult & FinishedRun): string {

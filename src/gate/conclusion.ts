@@ -25,6 +25,7 @@ import {
   sumExcuses,
 } from "../record/summary.js";
 import { groupFailures } from "../record/triggers.js";
+import { hasVerdict } from "../record/weigh.js";
 import { isOfReruns } from "../rerun/policy.js";
 import {
   judgeSearch,
@@ -209,7 +210,7 @@ export const leaveUnknown = (
 /** Says how many of these clusters have no verdict, and why. Drawn tests are listed as not tested, and failed starts as excused. */
 function describeUndecided(clusters: readonly ClusterRecord[]): readonly string[] {
   const undecided = clusters.filter(
-    ({ status, whole, end }) => status === "unknown" && !whole && end.kind !== "not-started",
+    (one) => !hasVerdict(one) && !one.whole && one.end.kind !== "not-started",
   );
   const [failed, inconclusive] = partition(undecided, ({ summary }) => summary === undefined);
   const describe = (alike: readonly ClusterRecord[], what: string): readonly string[] =>
@@ -229,5 +230,5 @@ const listDeciding = (
   records: readonly SearchRecord[],
 ): readonly ClusterRecord[] =>
   listClustersInOrder(records).filter((one) =>
-    missing ? one.status !== "unknown" : deciding.includes(one),
+    missing ? hasVerdict(one) : deciding.includes(one),
   );

@@ -19,10 +19,11 @@ import { renderHeader } from "../report/header.js";
 import type { PageSummary } from "../report/page-summary.js";
 import { NONE, renderExperimentTable } from "../report/runs-page.js";
 import type { ResultFacts } from "../report/test-history.js";
+import { describeTest, STATUSES } from "./describe-test.js";
 import { listNotices } from "./notices.js";
 import { listLanes, type PartRecords } from "./search-picture.js";
 import type { RecordedSearch } from "./suite-file.js";
-import { describeOutline, judgeSuite, type TestOutcome, type TestResult } from "./test-result.js";
+import { judgeSuite, type TestOutcome, type TestResult } from "./test-result.js";
 import {
   measureTime,
   renderEvidence,
@@ -65,8 +66,6 @@ export async function writeSuitePage(
 /** The outcomes, from the worst to the best. */
 const OUTCOMES = ["fail", "unknown", "pass"] as const;
 const LABELS = { fail: "failed", unknown: "unknown", pass: "passed" } as const;
-
-const STATUSES = { fail: "invalid", unknown: "unknown", pass: "valid" } as const;
 
 /** Renders a page that will be in the folder `dir`. */
 export async function renderSuite(suite: FinishedSuite, dir: string): Promise<string> {
@@ -169,13 +168,8 @@ function summarizeSuite(suite: FinishedSuite): PageSummary {
 }
 
 /** What a test has shown, in a few words. */
-function describeResult(result: TestResult): string {
-  const attempt = result.attempts.at(-1)!;
-  const { outline } = attempt;
-  return outline
-    ? describeOutline(result, outline)
-    : (listNotices(attempt)[0]?.title ?? result.because);
-}
+const describeResult = (result: TestResult): string =>
+  describeTest(result).title || (listNotices(result.attempts.at(-1)!)[0]?.title ?? result.because);
 
 const labelResult = ({ outcome, flaky }: TestResult): string => (flaky ? "flaky" : LABELS[outcome]);
 

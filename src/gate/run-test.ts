@@ -9,7 +9,7 @@ import { needsLoad } from "../core/expectation.js";
 import { completeObserver, type RunObserver } from "../core/observer.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import { hideInCommand } from "../core/secrets.js";
-import { isReadBack, type TrialReport } from "../core/trial.js";
+import { type TrialReport } from "../core/trial.js";
 import { UsageError } from "../core/usage-error.js";
 import { updateLatestLink } from "../directory/create-run.js";
 import { CLUSTERS_DIR } from "../directory/files.js";
@@ -25,6 +25,7 @@ import {
   type SearchRecord,
 } from "../record/records.js";
 import { type Conclusion, joinClusters, summarizeRun } from "../record/summary.js";
+import { isWhollyTested } from "../record/weigh.js";
 import { isOfReruns, NO_TAKEOVER } from "../rerun/policy.js";
 import type { FinishedRun } from "../run/result.js";
 import { findSign } from "../search/cluster.js";
@@ -291,9 +292,7 @@ async function runAlone(
   const summary = addTraits(summarizeRun(ended), reports, true);
   const only = { status, because, summary };
   const joined = { ...joinClusters([only], [only], { known }), status, because };
-  const isTested =
-    reports.length > 0 && reports.every(({ end }) => isReadBack(end)) && findSign(ended) === null;
-  const accepted = isTested
+  const accepted = isWhollyTested(reports, findSign(ended))
     ? { ...joined, status: "valid" as const }
     : leaveUnknown(joined, ENDED_BY_KNOWN);
   return addKnownDefects(hasOnlyKnown(known, only) ? accepted : joined, known, [summary], reports);

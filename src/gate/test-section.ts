@@ -1,10 +1,8 @@
 /** Renders one test on the page of its suite: its answers and its defects, and then all that it has tried. */
 
-import { isEqual } from "es-toolkit";
+import { isEqual, sortBy } from "es-toolkit";
 import { formatCount, formatDuration } from "../../checker/base/text.js";
 import type { Untested } from "../../checker/run/completion.js";
-import { describeExcuse } from "../../checker/run/excuses.js";
-import { describeGaps } from "../../checker/run/partial-service.js";
 import { describeReached } from "../../checker/run/situations.js";
 import { ADVICE } from "../diagnosis/advice.js";
 import {
@@ -19,6 +17,7 @@ import {
 import { capitalize } from "../diagnosis/format.js";
 import { NO_FAULTS } from "../diagnosis/outline.js";
 import { explainScore, type Score } from "../diagnosis/scorecard.js";
+import { listSections, type Section } from "../diagnosis/sections.js";
 import { listParagraphs } from "../diagnosis/story-text.js";
 import { nameBugReport } from "../directory/files.js";
 import { findPage } from "../directory/page-links.js";
@@ -28,10 +27,12 @@ import { type Content, type Html, html } from "../report/chart/html.js";
 import { renderVerdictIcon } from "../report/chart/verdict-icon.js";
 import { type RenderHeading, renderCoverageOfRuns } from "../report/coverage-section.js";
 import { renderNextSteps } from "../report/next-steps.js";
+import { renderRemark } from "../report/remark.js";
 import { renderProse } from "../report/sentence.js";
 import { isOfReruns } from "../rerun/policy.js";
+import { describeTest } from "./describe-test.js";
 import { drawSearch, explainMixes, type Lane, type LaneMark, RERUNS } from "./search-picture.js";
-import { type Attempt, listExcuses, listLogged, type TestResult } from "./test-result.js";
+import { type TestResult } from "./test-result.js";
 
 /** A test, and where it is shown. */
 export interface ShownTest {
@@ -49,27 +50,56 @@ export interface ShownTest {
 export const measureTime = ({ result, lanes }: ShownTest): number =>
   lanes.reduce((ms, { toMs }) => Math.max(ms, toMs), result.attempts.at(-1)!.tookMs);
 
+/** These lines have their own places on the page: the effort above the answers, and the evidence below. */
+const SHOWN_ELSEWHERE = ["tested", "strength", "assertions", "reproduce"];
+
+/** The sections at the top, in their order. All others follow as `listSections` has them. */
+const FIRST = ["why", "advice", "answers", "defects"];
+
 /** Renders what a reader needs first: how much was tested, the answers, and why the test did not pass. */
 export function renderFindings(test: ShownTest): Html {
-  const { outcome, attempts } = test.result;
-  const attempt = attempts.at(-1)!;
-  const { outline, verdict, defects } = attempt;
-  const excuses = listExcuses(attempts).map((excuse) => `Excused: ${describeExcuse(excuse)}`);
-  const remarks = [
-    ...excuses,
-    ...listLogged(attempts),
-    ...(outline?.notes ?? []),
-    ...describeGaps(outline?.serviceGaps),
-  ];
+  const result = describeTest(test.result);
+  const rank = (section: Section): number => {
+    const place = FIRST.indexOf("label" in section ? section.label : section.kind);
+    return place === -1 ? FIRST.length : place;
+  };
+  // The answers already give the reason of a plain pass.
+  const sections = listSections(result, "full").filter(
+    (section) => rank(section) > 0 || result.reason !== "",
+  );
 
-  // A suite may accept an unknown verdict, whose reason is then still shown.
-  const needsReason = defects.length === 0 && (outcome !== "pass" || verdict !== "valid");
-  return html`${outline ? html`<p class="effort">${describeEffort(test)}</p>` : null}
-${needsReason ? renderReason(attempt) : null}
-${outline ? html`<dl class="answers">${outline.scorecard.map((score) => renderAnswer(score, attempt))}</dl>` : null}
-${defects.map((defect, place) => renderDefect(defect, place, test))}
-${(outline?.known ?? []).map((known) => renderKnown(known, test))}
-${remarks.map((text) => html`<p class="remark">${renderProse(text)}</p>`)}`;
+  const hasRun = result.outline.scorecard !== undefined;
+  return html`${hasRun ? html`<p class="effort">${describeEffort(test)}</p>` : null}
+${sortBy(sections, [rank]).map((section) => renderSection(section, test))}`;
+}
+
+function renderSection(section: Section, test: ShownTest): Content {
+  switch (section.kind) {
+    case "answers":
+      return html`<dl class="answers">${section.scorecard.map((score) => renderAnswer(score, section))}</dl>`;
+    case "defects":
+      return section.defects.map((defect, place) => renderDefect(defect, place, test));
+    case "known":
+      return renderKnown(section.known, test);
+    case "advice":
+      return html`<p class="note">${renderProse(ADVICE[section.step])}</p>`;
+    case "line":
+    case "command":
+      if (section.label === "why") return renderReason(section.texts);
+      return SHOWN_ELSEWHERE.includes(section.label) ? null : renderRemark(section);
+    // `renderEvidence` draws these.
+    case "situations":
+    case "untested":
+    case "file":
+      return null;
+    // Only the result of one history has these.
+    case "reason":
+    case "trials":
+    case "findings":
+      return null;
+    default:
+      return section satisfies never;
+  }
 }
 
 /** Such as `61 trials on 7 clusters in 64 s: 400 outages, 80 restarts. 9,000 operations succeeded, ...` */
@@ -91,14 +121,15 @@ function describeEffort(test: ShownTest): Html {
   return html`${work} in ${formatDuration(measureTime(test))}${faults}<small>${outcomes}</small>${strength ? html`<small>${strength}</small>` : null}`;
 }
 
-function renderReason({ because, outline, nextStep }: Attempt): Html {
-  const step = outline ? outline.nextStep : nextStep;
-  return html`<div class="reason"><p>${renderProse(outline?.reason || because)}</p>${step ? html`<p class="note">${renderProse(ADVICE[step])}</p>` : null}</div>`;
-}
+const renderReason = (texts: readonly string[]): Html =>
+  html`<div class="reason">${texts.map((text) => html`<p>${renderProse(text)}</p>`)}</div>`;
 
-function renderAnswer(score: Score, { verdict, outline }: Attempt): Html {
+function renderAnswer(
+  score: Score,
+  { verdict, scorecard }: Extract<Section, { kind: "answers" }>,
+): Html {
   const { name, status, answer } = score;
-  return html`<div><dt>${renderVerdictIcon(status)}${name}</dt><dd class="answer ${status}">${answer}</dd><dd class="note">${explainScore(score, verdict, outline?.scorecard ?? [])}</dd></div>`;
+  return html`<div><dt>${renderVerdictIcon(status)}${name}</dt><dd class="answer ${status}">${answer}</dd><dd class="note">${explainScore(score, verdict, scorecard)}</dd></div>`;
 }
 
 function renderDefect(defect: Defect, place: number, test: ShownTest): Html {

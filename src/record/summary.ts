@@ -41,6 +41,7 @@ import { findKnown } from "./known.js";
 import { listEndedClusters, type SearchRecord } from "./records.js";
 import { explainDefect, type JudgedCluster, measureStory } from "./stories.js";
 import { type FailureGroup, listSightings, type Sighting } from "./triggers.js";
+import { hasVerdict } from "./weigh.js";
 
 export function summarizeRun(run: FinishedRun): RunSummary {
   const { dir, config, verdict, violations } = run;
@@ -128,7 +129,7 @@ export function joinClusters(
 ): JoinedClusters {
   const detailed = deciding.filter(({ whole, status }) => !whole || status !== "valid");
   const described = detailed.length > 0 ? detailed : deciding.slice(0, 1);
-  const counted = all.filter((one) => one.status !== "unknown" || deciding.includes(one));
+  const counted = all.filter((one) => hasVerdict(one) || deciding.includes(one));
   const scored = listSummaries(counted.filter((one) => !one.whole || described.includes(one)));
 
   const found = findDefects(all, listSummaries(described), grouping);
@@ -221,9 +222,7 @@ function findDefects(
   failed: readonly RunSummary[],
   { reruns = { clusters: [], baselines: new Map() }, known = [], groups }: Grouping,
 ): readonly FoundDefect[] {
-  const judged = listSummaries(
-    [...all, ...reruns.clusters].filter((one) => one.status !== "unknown"),
-  );
+  const judged = listSummaries([...all, ...reruns.clusters].filter(hasVerdict));
   const trials = sumBy(listSummaries(all), (run) => run.trials);
   const groupBySignature = (runs: readonly RunSummary[]): readonly FailureGroup[] => {
     const unknown = listSightings(runs).filter(({ failure }) => !findKnown(known, failure));

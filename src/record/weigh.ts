@@ -3,7 +3,7 @@
 import { addTo } from "../../checker/base/lists.js";
 import type { Validity } from "../../checker/verdict.js";
 import { isReadBack } from "../core/trial.js";
-import type { ClusterRecord } from "./cluster.js";
+import type { ClusterRecord, Sign } from "./cluster.js";
 import { listEndedClusters, listTrialRecords, type SearchRecord } from "./records.js";
 import type { TrialRecord } from "./trial.js";
 
@@ -112,3 +112,13 @@ export const selectClusters = (
   { clusters }: Weighed,
   ...standings: readonly Standing[]
 ): readonly WeighedCluster[] => clusters.filter(({ standing }) => standings.includes(standing));
+
+/** Whether the history of a cluster has decided anything. Only then do its figures add to those of a result. */
+export const hasVerdict = ({ status }: Pick<ClusterRecord, "status">): boolean =>
+  status !== "unknown";
+
+/** Whether a run with only known defects has still tested all that its trials were for. */
+export const isWhollyTested = (
+  trials: readonly Pick<TrialRecord, "end">[],
+  sign: Sign | null,
+): boolean => trials.length > 0 && trials.every(({ end }) => isReadBack(end)) && sign === null;

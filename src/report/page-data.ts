@@ -8,7 +8,6 @@ import type { History } from "../../checker/history/operation.js";
 import type { IsolationDetails } from "../../checker/isolation/details.js";
 import { LEVELS as ISOLATION_LEVELS, implies } from "../../checker/isolation/levels.js";
 import { isEvidence } from "../../checker/judge.js";
-import { describeExcuse } from "../../checker/run/excuses.js";
 import { measurePerformance } from "../../checker/run/performance.js";
 import type { KindFigures, PerformanceDetails } from "../../checker/run/performance-details.js";
 import { findDoubt } from "../../checker/run/performance-text.js";
@@ -40,12 +39,13 @@ import {
 } from "../diagnosis/format.js";
 import { chooseMessageFormat } from "../diagnosis/message-format.js";
 import { listMessages, type MessageFormat } from "../diagnosis/messages.js";
-import { findReached, listGaps, outlineVerdict } from "../diagnosis/outline.js";
+import { findReached, listGaps } from "../diagnosis/outline.js";
+import { describeRun, type Result } from "../diagnosis/result.js";
+import { listSections } from "../diagnosis/sections.js";
 import { collectFaults, endOfHistory, type RecordedFault } from "../diagnosis/spans.js";
 import { findTrace } from "../diagnosis/trace.js";
 import type { TrialTable } from "../diagnosis/trial-table.js";
 import {
-  type Diagnosis,
   diagnose,
   type IllustratedViolation,
   levelName,
@@ -62,7 +62,8 @@ import type {
   Payload,
   Summary,
 } from "./payload.js";
-import type { ReportInput } from "./report-input.js";
+import type { Remark } from "./remark.js";
+import type { ReportInput, RunVerdict } from "./report-input.js";
 
 export interface PageContent {
   readonly payload: Payload;
@@ -88,6 +89,7 @@ export const buildPageContent = (input: ReportInput): PageContent => {
 
   const diagnosis = input.diagnosis ?? diagnose(input);
   const { table } = diagnosis;
+  const result = describeRun({ ...diagnosis, config, verdict });
   const violations = diagnosis.violations.map((one) => addEvidence(one, input));
   const fresh = findDetails(verdict.verdicts, "fresh");
   const staleReads = fresh?.stale === fresh?.worst.length ? fresh?.worst : listStaleReads(history);
@@ -105,7 +107,7 @@ export const buildPageContent = (input: ReportInput): PageContent => {
     },
     payload: {
       status: verdict.status,
-      summary: summarize(input, diagnosis),
+      summary: summarize(result, verdict),
       violations: violations.map((one) => omit(one, ["events"])),
       defects:
         config === null
@@ -137,7 +139,7 @@ export const buildPageContent = (input: ReportInput): PageContent => {
       ...describeCoverage(input, faults),
       setup: config === null ? [["History", title]] : describeSetup(config),
       logs: input.logs ?? [],
-      excuses: (verdict.excuses ?? []).map(describeExcuse),
+      remarks: listRemarks(result),
       logged: (readRunRecord(history)?.logged ?? []).map(({ node, text }) => `${node}: ${text}`),
       span: performance.span,
       packed: head,
@@ -432,22 +434,34 @@ function listOccurrences(
     : [...own, ...staleReads.map(({ invoked }) => ({ violation, event: invoked }))];
 }
 
+/** The page has tables, plots and lists for these lines of its result. */
+const SHOWN_ELSEWHERE = [
+  "expected",
+  "settings",
+  "faults",
+  "load",
+  "service",
+  "assertions",
+  "not sent",
+  "warning",
+  "logs",
+];
+
+const listRemarks = (result: Result): readonly Remark[] =>
+  listSections(result, "full")
+    .filter((section) => section.kind === "line" || section.kind === "command")
+    .filter(({ label }) => !SHOWN_ELSEWHERE.includes(label));
+
 /* Runs without a violation */
 
 /** The opening words of the page. The title is the one that the terminal prints. */
-function summarize({ config, verdict }: ReportInput, diagnosis: Diagnosis): Summary {
-  const {
-    title,
-    reason,
-    nextStep,
-    outcomes,
-    notes = [],
-  } = outlineVerdict({ ...diagnosis, config, verdict });
-  if (nextStep !== null) {
-    const what = [reason || "No check has decided", outcomes, ...notes].filter(
-      (text) => text !== "",
-    );
-    return { title, what: joinTexts(what), why: [ADVICE[nextStep]] };
+function summarize({ title, reason, advice, outline }: Result, verdict: RunVerdict): Summary {
+  if (advice !== null && "step" in advice) {
+    const what = [
+      reason || "No check has decided",
+      ...(outline.outcomes ? [outline.outcomes] : []),
+    ];
+    return { title, what: joinTexts(what), why: [ADVICE[advice.step]] };
   }
 
   // Linearizability is always proved. For any other property the reason of its checker is quoted,
@@ -460,7 +474,7 @@ function summarize({ config, verdict }: ReportInput, diagnosis: Diagnosis): Summ
   const held =
     main?.checker === "linearizable" ? [] : [main?.because ?? "No property was required"];
   const load = verdicts.flatMap(({ checker, because }) => (checker === "tested" ? because : []));
-  return { title, what: joinTexts([...held, ...load, ...notes]), why: [] };
+  return { title, what: joinTexts([...held, ...load]), why: [] };
 }
 
 const joinTexts = (texts: readonly string[]): Sentence =>

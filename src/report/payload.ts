@@ -17,6 +17,7 @@ import type { ShownViolation } from "./evidence.js";
 import type { PageLink } from "./header.js";
 import type { Lanes } from "./lanes.js";
 import type { PackedOperations } from "./packed.js";
+import type { Remark } from "./remark.js";
 import type { NodeLog } from "./report-input.js";
 
 export interface Payload {
@@ -63,8 +64,8 @@ export interface Payload {
   readonly logs: readonly NodeLog[];
   /** The lines in which nodes reported their own failure, each after the name of its node. */
   readonly logged: readonly string[];
-  /** What was seen and did not count, in a sentence for each reason. */
-  readonly excuses: readonly string[];
+  /** The lines of its result that have no other place on the page, such as what was excused. */
+  readonly remarks: readonly Remark[];
   /** The part of the run in which latency and availability were measured. */
   readonly span: TimeRange | null;
   /** Describes the operations in the element `columns`, which is deflated and in base64. */

@@ -34,6 +34,7 @@ import { renderNextSteps } from "./next-steps.js";
 import type { Check, FaultOnPage, Payload, Summary } from "./payload.js";
 import { drawViolation } from "./picture.js";
 import { drawCut, drawNodes } from "./reach.js";
+import { renderRemark } from "./remark.js";
 import { renderPhrase, renderProse, renderSentence } from "./sentence.js";
 import { renderStoryLanes, renderStorySteps } from "./story-section.js";
 import { renderTrace } from "./trace-section.js";
@@ -54,7 +55,7 @@ function renderDefect({ violations, defects }: Payload, place: number): Html {
 }
 
 export const renderVerdict = (payload: Payload, chosen: number): Html => {
-  const { status, violations, undecided, summary, logged, excuses } = payload;
+  const { status, violations, undecided, summary, logged, remarks } = payload;
   const renderCause = ({ what, why }: Pick<Summary, "what" | "why">): Html =>
     html`<p class="cause">${renderSentence(what)} <span class="why">${renderSentence(why)}</span></p>`;
   // The violations of one defect have its letter.
@@ -71,7 +72,7 @@ ${renderCause(violation)}<p class="meaning">${violation.meaning} ${violation.cir
   return html`<h1>${renderVerdictIcon(status)}<span><span class="${status}">${capitalize(status)}:</span> ${describeHeadline(payload)}</span></h1>
 ${violations.length === 0 ? renderCause(summary) : html`<ol class="findings">${findings}</ol>`}
 ${undecided.map((text) => html`<p class="meaning">${text}</p>`)}
-${excuses.map((text) => html`<p class="service"><b>Excused:</b> ${text}</p>`)}
+${remarks.map(renderRemark)}
 ${renderLogged(logged)}`;
 };
 

@@ -5,7 +5,7 @@ import { basename, join, resolve } from "node:path";
 import { split } from "shlex";
 import { afterAll, expect, test } from "vitest";
 import { formatNumber } from "../../checker/base/text.js";
-import { formatScorecard } from "../../src/cli/summary.js";
+import { formatScorecard } from "../../src/cli/result-text.js";
 import type { Scorecard } from "../../src/diagnosis/scorecard.js";
 import type { SearchRecord } from "../../src/record/records.js";
 import { readPageSummary } from "../../src/report/page-summary.js";

@@ -5,7 +5,7 @@ import type { History } from "../../checker/history/operation.js";
 import { pairEvents } from "../../checker/history/pair.js";
 import { LEVELS } from "../../checker/isolation/levels.js";
 import { judgeHistory, type RunVerdict } from "../../checker/judge.js";
-import { formatAnswers, formatSummary } from "../../src/cli/summary.js";
+import { formatAnswers, formatSummary } from "../../src/cli/result-text.js";
 import { explainProperty } from "../../src/diagnosis/meanings.js";
 import { abbreviateUntested, listGaps } from "../../src/diagnosis/outline.js";
 import { scoreVerdict } from "../../src/diagnosis/scorecard.js";

@@ -14,7 +14,7 @@ import {
   formatRate,
 } from "../../checker/base/text.js";
 import type { RunVerdict } from "../../checker/judge.js";
-import { formatSummary } from "../../src/cli/summary.js";
+import { formatSummary } from "../../src/cli/result-text.js";
 
 interface Event {
   readonly index: number;

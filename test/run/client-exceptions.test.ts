@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import type { Json } from "../../checker/base/json.js";
-import { formatSummary } from "../../src/cli/summary.js";
+import { formatSummary } from "../../src/cli/result-text.js";
 import { CALM } from "./ailing-store.js";
 import { runService } from "./virtual-service.js";
 

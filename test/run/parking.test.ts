@@ -5,7 +5,7 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import type { Json } from "../../checker/base/json.js";
 import { describeReached } from "../../checker/run/situations.js";
-import { formatSummary } from "../../src/cli/summary.js";
+import { formatSummary } from "../../src/cli/result-text.js";
 import type { Trial } from "../../src/core/trial.js";
 import { DefiniteError } from "../../src/database/database-client.js";
 import { findReached } from "../../src/diagnosis/outline.js";
