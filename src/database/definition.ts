@@ -11,9 +11,10 @@ import { type DatabaseClient, fillTemplate } from "./database-client.js";
 import type { DatabaseDefinition } from "./definition-schema.js";
 import { type ClientProgram, createProgramClient, type ProgramContext } from "./program-client.js";
 import type { ReplyForms } from "./reply-forms.js";
+import { type FindEndpoint } from "./templates/connections.js";
 import { findTemplates, findWritingStep } from "./templates/protocols.js";
 import { type ClientFiles, METHODS } from "./templates/template.js";
-import { createTemplateClient, type FindEndpoint } from "./templates/template-client.js";
+import { createTemplateClient } from "./templates/template-client.js";
 import type { TlsSettings } from "./tls.js";
 import { decodeValues, WrittenValues } from "./written-values.js";
 

@@ -6,12 +6,10 @@ import { type Duplex, duplexPair } from "node:stream";
 import { text } from "node:stream/consumers";
 import { onTestFinished } from "vitest";
 import type { Endpoint } from "../../src/core/endpoint.js";
+import { type FindEndpoint } from "../../src/database/templates/connections.js";
 import type { HttpTemplate } from "../../src/database/templates/http.js";
 import { findTemplates } from "../../src/database/templates/protocols.js";
-import {
-  createTemplateClient,
-  type FindEndpoint,
-} from "../../src/database/templates/template-client.js";
+import { createTemplateClient } from "../../src/database/templates/template-client.js";
 
 export const createHttpClient = (http: HttpTemplate, at: Endpoint, findEndpoint?: FindEndpoint) =>
   createTemplateClient(findTemplates({ http })!, at, { findEndpoint });

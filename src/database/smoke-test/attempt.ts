@@ -6,6 +6,7 @@
 import { isArray, type Json } from "../../../checker/base/json.js";
 import type { MicroOp } from "../../../checker/base/micro-op.js";
 import { DefiniteError } from "../definition.js";
+import { lacksValue } from "../templates/replies.js";
 import {
   FOLLOWER,
   isOk,
@@ -13,7 +14,6 @@ import {
   type Operation,
   type ParsedReply,
 } from "../templates/template.js";
-import { lacksValue } from "../templates/template-client.js";
 import { findValue } from "./corrections.js";
 
 /** A key, the value that it should have, and the node that gets its writes. */

@@ -13,8 +13,8 @@ import { isArray, isObject, type Json, sameJson } from "../../../checker/base/js
 import { errorMessage } from "../../../checker/base/text.js";
 import { previewValue } from "../../core/encoding.js";
 import { DefiniteError } from "../definition.js";
+import { isMismatch, lacksValue } from "../templates/replies.js";
 import { extractValue, isOk, isSuccess, matches, NOT_FOUND } from "../templates/template.js";
-import { isMismatch, lacksValue } from "../templates/template-client.js";
 import {
   findSilentWriters,
   hasSameReply,

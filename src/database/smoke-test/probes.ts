@@ -12,7 +12,7 @@ import type { MicroOp } from "../../../checker/base/micro-op.js";
 import { sleep } from "../../../nemesis/timeout.js";
 import { readOf } from "../../workload/micro-ops.js";
 import { canDumpNodes } from "../routing.js";
-import { isMismatch } from "../templates/template-client.js";
+import { isMismatch } from "../templates/replies.js";
 import {
   ask,
   findSilentWriters,

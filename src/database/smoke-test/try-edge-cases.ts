@@ -22,8 +22,8 @@ import { sleep, sleepUntil } from "../../../nemesis/timeout.js";
 import { formatText, previewValue } from "../../core/encoding.js";
 import { shorten } from "../../core/exchange-text.js";
 import { listPlaces, type Templates } from "../templates/protocols.js";
+import { AbsentOrFailed, readValue } from "../templates/replies.js";
 import { isOk, isSuccess } from "../templates/template.js";
-import { AbsentOrFailed, readValue } from "../templates/template-client.js";
 import {
   ask,
   type Entry,
