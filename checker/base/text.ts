@@ -76,12 +76,10 @@ export const formatDuration = (ms: number): string => {
   if (!Number.isFinite(ms)) return "for ever";
   if (ms === 0) return `0${SPACE}ms`;
   if (ms < 0.01) return `<${SPACE}0.01${SPACE}ms`;
-  if (ms < 1) return `${ms.toFixed(2)}${SPACE}ms`;
-
-  // Each of these bounds is the value that would be rounded up to 10 ms, 1000 ms, 10 s or 60 s.
-  if (ms < 9.95) return `${ms.toFixed(1)}${SPACE}ms`;
-  if (ms < 999.5) return `${ms.toFixed(0)}${SPACE}ms`;
-  if (ms < 9995) return `${(ms / 1000).toFixed(2)}${SPACE}s`;
+  if (ms < 9995) {
+    const { unitMs, decimals } = choosePrecision(ms);
+    return `${(ms / unitMs).toFixed(decimals)}${SPACE}${unitMs === 1 ? "ms" : "s"}`;
+  }
   if (ms < 59_950) return `${trimZero((ms / 1000).toFixed(1))}${SPACE}s`;
 
   const seconds = Math.round(ms / 1000);
@@ -121,3 +119,17 @@ export const truncate = (text: string, max: number): string => {
   const characters = Array.from(text.slice(0, max * 2 + 2));
   return characters.length <= max ? text : `${characters.slice(0, max - 1).join("")}…`;
 };
+
+/**
+ * The unit and the decimals in which `formatDuration` gives a time below a minute. Each bound is the value
+ * that would be rounded up to 10 ms, 1000 ms or 10 s.
+ */
+export function choosePrecision(ms: number): {
+  readonly unitMs: number;
+  readonly decimals: number;
+} {
+  if (ms < 1) return { unitMs: 1, decimals: 2 };
+  if (ms < 9.95) return { unitMs: 1, decimals: 1 };
+  if (ms < 999.5) return { unitMs: 1, decimals: 0 };
+  return { unitMs: 1000, decimals: ms < 9995 ? 2 : 1 };
+}

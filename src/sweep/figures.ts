@@ -1,7 +1,7 @@
 /** Joins the measurements of a setting, and says when two settings differ by more than chance. Pure. */
 
 import { meanBy, median, sumBy } from "es-toolkit";
-import { formatDuration } from "../../checker/base/text.js";
+import { choosePrecision } from "../../checker/base/text.js";
 import { quantile, sortNumbers } from "../../checker/quantile.js";
 import type { LatencyValue } from "../../checker/run/performance-details.js";
 import { formatLatency } from "../../checker/run/performance-text.js";
@@ -59,10 +59,10 @@ export const isFaster = (one: JoinedSpeed | null, other: JoinedSpeed | null): bo
 
 /** Such as `21 ms ±3`. The spread has the unit and the digits of the median, and is rounded up. */
 export function formatSpeed({ p50, spreadMs }: JoinedSpeed): string {
-  const [, decimals = "", unit] = /\d(?:\.(\d+))?\s(m?s)$/.exec(formatDuration(p50.ms)) ?? [];
-  const step = (unit === "s" ? 1000 : 1) / 10 ** decimals.length;
+  const { unitMs, decimals } = choosePrecision(p50.ms);
+  const step = unitMs / 10 ** decimals;
   const steps = Math.ceil(Number(((spreadMs ?? 0) / step).toFixed(6)));
-  const spread = spreadMs === null ? "?" : (steps / 10 ** decimals.length).toFixed(decimals.length);
+  const spread = spreadMs === null ? "?" : (steps / 10 ** decimals).toFixed(decimals);
   return `${formatLatency(p50)}\u00a0±${spread}`;
 }
 
