@@ -8,7 +8,9 @@ import ts from "typescript";
 import { expect, test } from "vitest";
 import { databaseDefinition } from "../../src/database/definition-schema.js";
 import { repoRoot } from "../cli/kvtest.js";
-import { formatTable } from "./pages.js";
+import { formatTable, readPage } from "./pages.js";
+import { readdirSync } from "node:fs";
+import { uniqBy } from "es-toolkit";
 
 const DIST = join(repoRoot, "dist");
 const ENTRY_POINTS = Object.entries({
@@ -122,14 +124,45 @@ async function expectPage(name: string, parts: readonly string[]): Promise<void>
   await expect(text).toMatchFileSnapshot(join(repoRoot, `src/docs/reference/${name}.md`));
 }
 
+/** The guide and the examples, each with its text. The guide comes first. */
+const LESSONS = ["guide", "examples"].flatMap((folder) =>
+  readdirSync(join(repoRoot, "src/docs", folder), { recursive: true, encoding: "utf8" })
+    .filter((file) => /\.(md|ts|mjs)$/.test(file))
+    .sort()
+    .map((file) => ({ file: `${folder}/${file}`, text: readPage(`src/docs/${folder}/${file}`) })),
+);
+
+/** For each name that a lesson imports from this module, the first lesson that does. */
+function findLessons(module: string): ReadonlyMap<string, string> {
+  const imports = new RegExp(`^import \\{([^}]*)\\} from "${module}";`, "gm");
+  const uses = LESSONS.flatMap(({ file, text }) =>
+    [...text.matchAll(imports)]
+      .flatMap(([, names]) => names!.split(","))
+      .map((name) => [name.trim(), file] as const),
+  );
+  return new Map(uniqBy(uses, ([name]) => name));
+}
+
+const linkTo = (name: string): string => `[${name}](#${name.toLowerCase().replace(".", "")})`;
+
+/** Most programs need only the few values that the guide and the examples use. */
+function listFirstValues(module: string, values: readonly Export[]): readonly string[] {
+  const rows = [...findLessons(module)].flatMap(([name, file]) => {
+    const found = values.find((one) => one.name === name);
+    const [purpose = ""] = found ? readDocstring(found.symbol).split(/(?<=\.)\s|:\s/) : [];
+    return found ? [[linkTo(name), purpose, `[${file}](../${file})`]] : [];
+  });
+  return rows.length === 0 ? [] : ["## Begin with these", formatTable(["export", "purpose", "used in"], rows)];
+}
+
 test.each(MODULES)("the reference has every export of $name", async ({ name, exports }) => {
   const values = exports.filter(({ symbol }) => symbol.flags & ts.SymbolFlags.Value);
-  const links = values.map((one) => `[${one.name}](#${one.name.toLowerCase().replace(".", "")})`);
   await expectPage(name.replace("kvtest", "api").replace("/", "-"), [
     `# The exports of ${name}`,
     "[The guide](../guide/10-library.md) has examples. An editor shows the types that are too long for these tables.",
+    ...listFirstValues(name, values),
     "## Functions and values",
-    links.join(", "),
+    values.map((one) => linkTo(one.name)).join(", "),
     ...values.flatMap(describeExport),
     "## Types",
     ...exports.filter((one) => !values.includes(one)).flatMap(describeExport),
