@@ -36,7 +36,6 @@ const BUNDLED = [
   "es-toolkit",
   "execa",
   "pino",
-  "undici",
   "vega",
   "vega-interpreter",
   "vega-lite",
