@@ -15,9 +15,14 @@ export interface WantedAssertion extends Pick<Assertion, "kind" | "message" | "p
 
 export interface AssertionDetails {
   readonly wanted: readonly WantedAssertion[];
+  /** Set if something that a node has written was not understood or not recorded. It may be a broken assertion. */
+  readonly isIncomplete?: boolean;
 }
 
-/** `invalid` if a node has broken an assertion. Returns null if no node has reported any. */
+/** A history has at most so many of each kind, because a program may put values into its messages. */
+export const RECORDED_MAX = { broken: 100, unreadable: 100, wanted: 10_000 };
+
+/** `invalid` if a node has broken an assertion, and `unknown` if one could not be read. Returns null if no node has reported any. */
 export function checkAssertions(
   history: History,
   record: RunRecord,
@@ -33,6 +38,16 @@ export function checkAssertions(
     one.blame === null ? [] : excuseOnce(one.blame.reason, one.node + describeBreak(one)),
   );
 
+  const doubts = [
+    ...assertions
+      .filter(({ state }) => state === "unreadable")
+      .slice(0, 1)
+      .map(describeUnreadable),
+    ...(judged.length >= RECORDED_MAX.broken
+      ? [`Only the first ${RECORDED_MAX.broken} broken assertions were recorded.`]
+      : []),
+  ];
+
   const end = history.run?.findLast(({ f }) => f === "end")?.index ?? Infinity;
   const findings = broken.map((one): Finding => {
     const { message, place, details } = one;
@@ -45,6 +60,7 @@ export function checkAssertions(
       ...shown,
       pattern: "broken assertion",
       variant: message,
+      why: doubts.length === 0 ? undefined : doubts,
       // One that was found only after the run belongs to no trial.
       scene: one.index < end ? scene : { ...scene, at: null },
     };
@@ -52,7 +68,7 @@ export function checkAssertions(
 
   const wanted = joinAssertions(
     assertions
-      .filter(({ kind }) => kind !== "unreachable")
+      .filter(({ kind, state }) => kind !== "unreachable" && state !== "unreadable")
       .map(({ kind, message, place, state }) => ({
         kind,
         message,
@@ -61,17 +77,23 @@ export function checkAssertions(
       })),
   );
   const [first] = broken;
+  const isIncomplete = doubts.length > 0;
+  const sentences = [...(first ? [first.node + describeBreak(first)] : []), ...doubts];
+  const otherwise = isIncomplete ? "unknown" : "valid";
   return {
     checker: "assertions",
     role: "evidence",
-    status: first === undefined ? "valid" : "invalid",
-    because: first === undefined ? "No assertion was broken." : first.node + describeBreak(first),
+    status: first === undefined ? otherwise : "invalid",
+    because: sentences.join(" ") || "No assertion was broken.",
     witness: broken.map(({ index }) => index),
-    details: { wanted: wanted ?? [] },
+    details: { wanted: wanted ?? [], isIncomplete: isIncomplete || undefined },
     findings,
     excuses: joinIfAny(excuses),
   };
 }
+
+const describeUnreadable = ({ node, message }: Assertion): string =>
+  `${node} wrote an assertion that kvtest cannot read: ${message} (expected JSON such as {"antithesis_assert": {"message": "terms grow", "condition": false}}).`;
 
 /** It follows the name of the node. */
 const describeBreak = ({ kind, message }: Assertion): string =>
@@ -94,7 +116,8 @@ export function joinAssertions(
 /** Such as `3 of 5 assertions of the store were reached`. Empty if there are none. */
 export function describeAssertions(wanted: readonly WantedAssertion[] = []): string {
   const reached = wanted.filter(({ isReached }) => isReached).length;
+  const which = wanted.length >= RECORDED_MAX.wanted ? "first " : "";
   return wanted.length === 0
     ? ""
-    : `the nodes reached ${reached} of the ${formatCount(wanted.length, "assertion")} that they have named`;
+    : `the nodes reached ${reached} of the ${which}${formatCount(wanted.length, "assertion")} that they have named`;
 }

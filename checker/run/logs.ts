@@ -1,5 +1,6 @@
 /** Judges the failures that the nodes reported in their own logs. */
 
+import { countEach } from "../base/lists.js";
 import { formatCount } from "../base/text.js";
 import { type Finding, showNodeEvent } from "../finding.js";
 import type { History } from "../history/operation.js";
@@ -8,6 +9,9 @@ import { excuseOnce, joinIfAny } from "./excuses.js";
 import { findForm } from "./log-form.js";
 import { blameMachine } from "./machine.js";
 import type { RunRecord } from "./run-record.js";
+
+/** For each node, at most this many forbidden lines are recorded, and as many other failures. */
+export const LOGGED_MAX = 20;
 
 /**
  * `invalid` if a line matches a pattern that the definition forbids. Other lines are only reported,
@@ -41,7 +45,10 @@ export function checkLogs(
     };
   });
 
-  const more = logged.length > 1 ? ` (and ${formatCount(logged.length - 1, "more line")})` : "";
+  const counts = countEach(logged.map(({ node, isForbidden }) => `${node} ${isForbidden}`));
+  const atLeast = [...counts.values()].includes(LOGGED_MAX) ? "at least " : "";
+  const more =
+    logged.length > 1 ? ` (and ${atLeast}${formatCount(logged.length - 1, "more line")})` : "";
   return {
     checker: "logs",
     role: "evidence",

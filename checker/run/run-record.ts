@@ -289,6 +289,8 @@ const remark = z.object({
   isOptIn: maybe(z.boolean()),
   /** The requests and replies that show it, a line for each. */
   exchanges: z.optional(texts),
+  /** Set if a fault has missed what it is for, as a power failure does that cannot reach the data. */
+  preventsPass: maybe(z.boolean()),
 });
 const remarks = listOf(remark);
 
@@ -473,8 +475,11 @@ const assertion = z.object({
   message: z.string(),
   /** Such as "raft.go:12, in Step". It is empty if the node has not said that. */
   place: textOr(""),
-  /** A "pending" one should come about at some time, and has not yet. */
-  state: z.enum(["pending", "reached", "broken"]),
+  /**
+   * A "pending" one should come about at some time, and has not yet. Of an "unreadable" one nothing is
+   * known, and `message` quotes its text.
+   */
+  state: z.enum(["pending", "reached", "broken", "unreadable"]),
   /** Of a broken one: the values that the node has added, as JSON. */
   details: maybe(z.string()),
 });

@@ -13,6 +13,8 @@ export const ADVICE = {
     "Look at these trials in the report. If the failover takes longer than `failover` in the definition says, raise that field. If the database has no failover, write `failover: never`.",
   "a-fault-had-no-effect":
     "Correct what the reason names, or take that fault, action or promise out of the definition.",
+  "an-assertion-could-not-be-read":
+    "Correct the code that writes the quoted text. If that assertion was broken, the store has a defect too.",
   "the-run-failed":
     "Correct what the error above names. kvtest doctor tries to start the database and to use it.",
   "one-cluster-did-not-work":

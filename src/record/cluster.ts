@@ -14,7 +14,8 @@ import type { JobLabel } from "./trial.js";
  * What a cluster without a verdict has shown, and no pass on another cluster takes back.
  *
  * - crash: a node has exited, and it is not known that the machine or the definition is to blame.
- * - contradiction: reads have missed a write before the first trial, or the code of the client has slipped.
+ * - contradiction: reads have missed a write before the first trial, the code of the client has slipped,
+ *   or an assertion of a node could not be read.
  * - wait-in-vain: it did not serve or agree within its limit, on a machine that may be to blame.
  * - wait-abandoned: it did not serve or agree, and was stopped before its limit was over.
  */

@@ -1,17 +1,21 @@
 /** Records what the nodes report about the assertions in their own code. */
 
+import { RECORDED_MAX } from "../../checker/run/assertions.js";
 import type { TestCluster } from "../core/test-cluster.js";
 import type { HistoryWriter } from "../directory/history-writer.js";
 
 /** A step of a walk mostly takes longer, so a story has the assertion in the step that broke it. */
 const POLL_MS = 100;
-/** A program that puts values into its messages must not fill the history. */
-const RECORDED_MAX = { broken: 100, others: 10_000 };
 
 export class AssertionWatch {
   readonly #cluster: TestCluster;
   readonly #history: HistoryWriter;
-  readonly #recorded = { broken: new Set<string>(), others: new Set<string>() };
+  /** The states that were recorded, by the name of their assertion. */
+  readonly #recorded = {
+    broken: new Map<string, Set<string>>(),
+    unreadable: new Map<string, Set<string>>(),
+    wanted: new Map<string, Set<string>>(),
+  };
   readonly #timer: NodeJS.Timeout;
 
   constructor(cluster: TestCluster, history: HistoryWriter) {
@@ -27,12 +31,14 @@ export class AssertionWatch {
 
     for (const assertion of this.#cluster.readAssertions?.() ?? []) {
       const { node, kind, message, state } = assertion;
-      const group = state === "broken" ? "broken" : "others";
-      const name = JSON.stringify([kind, message, state === "broken" ? node : state]);
+      const group = state === "broken" || state === "unreadable" ? state : "wanted";
+      const name = JSON.stringify([kind, message, group === "wanted" ? "" : node]);
       const recorded = this.#recorded[group];
-      if (recorded.has(name) || recorded.size >= RECORDED_MAX[group]) continue;
+      const states = recorded.get(name) ?? new Set();
+      const hasNoRoom = states.size === 0 && recorded.size >= RECORDED_MAX[group];
+      if (states.has(state) || hasNoRoom) continue;
 
-      recorded.add(name);
+      recorded.set(name, states.add(state));
       this.#history.record("assertion", assertion);
     }
   }

@@ -2,12 +2,11 @@
 
 import { stripVTControlCharacters } from "node:util";
 import { reportsFailure } from "../../checker/run/error-reports.js";
+import { LOGGED_MAX } from "../../checker/run/logs.js";
 import type { LoggedFailure } from "../../checker/run/run-record.js";
 import { hideSecrets } from "../core/secrets.js";
 import { listLogs, readLogFrom } from "../directory/node-logs.js";
 
-/** For each node, at most this many forbidden lines are recorded, and as many other failures. */
-const LINES_MAX = 20;
 /** A recorded line is cut after this many characters. */
 const LENGTH_MAX = 500;
 
@@ -57,7 +56,7 @@ export class LogWatch {
     const similar = this.#found.filter(
       (failure) => failure.node === node && failure.isForbidden === isForbidden,
     );
-    if (similar.length >= LINES_MAX) return;
+    if (similar.length >= LOGGED_MAX) return;
 
     const text = hideSecrets(line).trim().slice(0, LENGTH_MAX);
     const isNew = similar.every((failure) => failure.text !== text);

@@ -129,6 +129,7 @@ export function findSign({ verdict }: Pick<FinishedRun, "verdict">): Sign | null
   );
   if (hasHung || findDetails(verdicts, "converges")?.isExcused === true) return "wait-in-vain";
   if (findDetails(verdicts, "completed")?.abandonedWait !== undefined) return "wait-abandoned";
+  if (findDetails(verdicts, "assertions")?.isIncomplete === true) return "contradiction";
 
   // That a node could not write is its own word, and so does not make up for its crash.
   return excuses.some(({ reason }) => reason === "read-only") ? "crash" : null;

@@ -3,7 +3,8 @@
 import { appendFileSync, existsSync, rmSync, symlinkSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { AssertionFiles, parseAssertion } from "../../src/cluster/assertion-files.js";
+import { AssertionFiles } from "../../src/cluster/assertion-files.js";
+import { parseAssertion } from "../../src/cluster/assertion-text.js";
 import { freshDir } from "../cli/kvtest.js";
 
 const location = {
@@ -52,7 +53,12 @@ test("a broken assertion has its message, its place and its details", () => {
 test.each([
   ["the version of an SDK", '{"antithesis_sdk":{"sdk_version":"0.4.3"}}'],
   ["an empty line", ""],
-  ["half a line", format({ condition: false }).slice(0, -5)],
+  ["an event of an SDK", '{"weather":{"condition":"rain"}}'],
+  ["a line of a log", "started {"],
+  [
+    "what the SDK for Go says about its build",
+    format({ message: "Go application under test compiled with CGO enabled", condition: false }),
+  ],
 ])("%s is no assertion", (_, line) => {
   expect(parseAssertion(line)).toBeNull();
 });
@@ -85,10 +91,11 @@ test("each start has its own file, and each line is read once, when it is comple
   const second = start();
   expect(second).not.toBe(first);
   writeFileSync(second, breakWith("c").trim());
-  expect(read()).toEqual(["b"]);
+  expect(read()).toEqual(["b", "c"]);
 
+  appendFileSync(second, breakWith("d"));
   files.close();
-  expect(read()).toEqual(["c"]);
+  expect(read()).toEqual(["d"]);
   expect(existsSync(folder)).toBe(false);
 });
 
@@ -100,4 +107,61 @@ test("a link in the place of the file is not followed", () => {
   rmSync(own);
   symlinkSync(other, own);
   expect(read()).toEqual([]);
+});
+
+/** What is known once a node has written this text and has ended. */
+function readAll(text: string): readonly string[] {
+  const { files, start } = openFiles();
+  writeFileSync(start(), text);
+  files.close();
+  return files.readNew().map(({ state }) => state);
+}
+
+const DEEP = "[".repeat(100_000) + "]".repeat(100_000);
+
+test.each<[string, (holds: boolean) => string]>([
+  ["0 or 1 for its condition", (holds) => format({ condition: Number(holds) })],
+  ["its condition in quotes", (holds) => format({ condition: String(holds) })],
+  ["a number as its id", (condition) => format({ condition, message: null, id: 7 })],
+  ["null for its type", (condition) => format({ condition, assert_type: null })],
+  ["NaN", (condition) => format({ condition, details: [7, "NaN"] }).replace("7", "NaN, -inf")],
+  ["deep details", (condition) => format({ condition, details: 7 }).replace("7", DEEP)],
+  ["braces in its message", (condition) => format({ message: 'é "}}" {', condition })],
+  ["several lines", (condition) => JSON.stringify(JSON.parse(format({ condition })), null, 2)],
+  ["an open brace before it", (condition) => `starting {\n${format({ condition })}`],
+  ["another object before it", (condition) => `{"started":true}${format({ condition })}`],
+])("an assertion with %s is understood", (_, write) => {
+  expect([readAll(write(false)), readAll(write(true))]).toEqual([["broken"], ["reached"]]);
+});
+
+test("the type unreachable is understood", () => {
+  expect(readAll(format({ assert_type: "Unreachable" }))).toEqual(["broken"]);
+});
+
+test.each([
+  ["an unknown type", format({ assert_type: "never", condition: true })],
+  ["no condition", format({ cond: false })],
+  ["another word as its condition", format({ condition: "broken" })],
+  ["the quotes of Python", "{'antithesis_assert': {'message': 'a', 'condition': False}}"],
+  ["a quote in its message", format({ condition: false }).replace("terms", 'te"rms')],
+  ["no outer object", '{"message":"terms grow","condition":false}'],
+  ["no JSON", "assertion failed: terms grow"],
+])("an assertion with %s is unreadable, and hides no later one", (_, line) => {
+  expect(readAll(`${line}\n${breakWith("b")}`)).toEqual(["unreadable", "broken"]);
+  expect(readAll(line)).toEqual(["unreadable"]);
+});
+
+test("an assertion that a kill has cut short counts only if it may have been broken", () => {
+  const cut = (condition: boolean) => readAll(format({ condition, details: "long" }).slice(0, -5));
+  expect([cut(false), cut(true)]).toEqual([["unreadable"], []]);
+});
+
+test("a file that is written anew is read from its beginning", () => {
+  const { start, read } = openFiles();
+  const path = start();
+  writeFileSync(path, breakWith("a"));
+  expect(read()).toEqual(["a"]);
+
+  writeFileSync(path, breakWith("longer"));
+  expect(read()).toEqual(["longer"]);
 });

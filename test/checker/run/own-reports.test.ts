@@ -21,6 +21,27 @@ test("a broken assertion fails a run, and one that is never reached does not", (
   expect(judge({ during: report("sometimes", "a vote is refused", "pending") })).toMatch(/^valid/);
 });
 
+test("an assertion that could not be read is quoted, and prevents a pass", () => {
+  expect(judge({ during: report("always", "{'condition': False}", "unreadable") })).toMatch(
+    /^unknown: Inconclusive: n1 wrote an assertion that kvtest cannot read: \{'condition': False\}/,
+  );
+});
+
+test("a count that has reached its limit says so", () => {
+  const repeat = (count: number, line: (text: string) => readonly Line[]): string => {
+    const lines = Array.from({ length: count }, (_, i) => line(`rule ${i}`));
+    return judge({ during: [...COMPLETE.during, ...lines.flat()] });
+  };
+  const broken = (message: string) =>
+    note("assertion", { node: "n1", kind: "always", message, state: "broken" });
+  const logged = (text: string) => note("logged", { node: "n1", text, isForbidden: true });
+
+  expect(repeat(100, broken)).toContain("Only the first 100");
+  expect(repeat(99, broken)).not.toContain("Only the first");
+  expect(repeat(20, logged)).toContain("(and at least 19 more lines)");
+  expect(repeat(19, logged)).toContain("(and 18 more lines)");
+});
+
 test("an assertion is reached if any node has reached it, at any time", () => {
   const verdicts = listVerdicts([
     ...report("sometimes", "a vote is refused", "pending"),
