@@ -81,8 +81,10 @@ export interface Target {
   /**
    * Declares that for the next `forMs` an exit of the node, or a failure to start, is no violation.
    * A later call with the same `reason` replaces that period. A finite one begins when the node next answers.
+   * A node whose disk or files are harmed may also panic, but not one that `isRemoved`. No node may
+   * end with a segmentation fault.
    */
-  allowExit?(reason: string, forMs: number): void;
+  allowExit?(reason: string, forMs: number, options?: { readonly isRemoved?: boolean }): void;
   /** Chooses the version of the program for all later starts. */
   setVersion?(version: Version): void;
   /** The version of the latest start. */
@@ -158,6 +160,8 @@ export interface DamageResult {
   readonly isIdle?: boolean;
   /** Whether a power failure was only a kill, because the syncs of the node were not followed. */
   readonly isUnfollowed?: boolean;
+  /** Whether a power failure has spared a file that has the data of the test, or may have it. */
+  readonly hasKeptData?: boolean;
   /** What a power failure has spared, although it may not have been synced. */
   readonly untested?: FaultEvidence["untested"];
   /** Restores the original files. The node must be down. Idempotent. */
@@ -290,8 +294,14 @@ export interface FaultEvidence {
   readonly stuck?: boolean;
   /** Whether it is unknown what the fault has left behind. Later violations then do not count. */
   readonly mayRemain?: boolean;
-  /** What the fault could not reach, and why. A pass lists it as not tested. */
-  readonly untested?: readonly { readonly what: string; readonly why: string }[];
+  /** What the fault could not reach, and why. A pass lists it as not tested, unless it `preventsPass`. */
+  readonly untested?: readonly {
+    readonly what: string;
+    readonly why: string;
+    /** Set if `why` says how the user can have it tested. */
+    readonly isOptIn?: boolean;
+    readonly preventsPass?: boolean;
+  }[];
 }
 
 /** What an injection did, or why it did nothing. */

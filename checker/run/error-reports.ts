@@ -55,6 +55,12 @@ export const reportsFailure = (line: string): boolean =>
 export const reportsDefect = (line: string): boolean =>
   DEFECTS.some((pattern) => pattern.test(line));
 
+/** Whether this line reports an access to memory that a program does not have, or its like. */
+export const reportsBadAccess = (line: string): boolean =>
+  /segmentation (?:fault|violation)|\bSIGSEGV\b|crashed by signal: 11|panic: runtime error/i.test(
+    line,
+  ) || SANITIZER.test(line);
+
 const FATAL = new RegExp(
   [
     /^(?:panic|fatal error): |^SIG[A-Z]+: /, // Go

@@ -1,6 +1,12 @@
 /** Finds what the log of a node says about its exit. Pure. */
 
-import { type ErrorReport, isEpilogue, isFatal, listErrorReports } from "./error-reports.js";
+import {
+  type ErrorReport,
+  isEpilogue,
+  isFatal,
+  listErrorReports,
+  reportsBadAccess,
+} from "./error-reports.js";
 import { findForm } from "./log-form.js";
 import type { ExitCause, NodeExit } from "./run-record.js";
 
@@ -164,6 +170,32 @@ export function identifyCause(exit: LoggedExit): string {
   const form = isChance ? "" : why.split("\n").map(findForm).join(" ").trim();
   // How long kvtest has waited for a node says nothing about the node.
   return form || exit.status.replace(/ within .*/, "");
+}
+
+/** Whether one of the signals of a crash has ended the node, also if a shell has passed it on. */
+export const hasFatalSignal = ({ status }: LoggedExit): boolean =>
+  /SIG(?:ABRT|BUS|FPE|ILL|SEGV|SYS|TRAP)|exit code 13[2-69]\b/.test(status);
+
+/**
+ * How a process has ended.
+ *
+ * - exit: with an exit code or a plain error, or by a signal from outside.
+ * - panic: with a panic, an abort or an uncaught error. Many programs stop so on purpose if their disk fails.
+ * - defect: it has touched memory that it does not have, or the like. No program means to do that.
+ */
+export function classifyEnd(exit: LoggedExit): "exit" | "panic" | "defect" {
+  // The process has then survived whatever its log says.
+  if (/exit code (?:0|137|143)\b|SIG(?:KILL|TERM)|^not ready/.test(exit.status)) return "exit";
+
+  const { kind, why } = readCause(exit);
+  // A bus error is how Linux reports that the disk of a mapped file has failed.
+  if (/SIG(?:FPE|ILL|SEGV)|exit code 13[269]\b/.test(exit.status) || reportsBadAccess(why)) {
+    return "defect";
+  }
+  // Rust ends with this code after a panic, whichever thread has had it.
+  const hasPanicked =
+    kind === "fatal" || (/exit code 101\b/.test(exit.status) && /panicked/.test(why));
+  return hasFatalSignal(exit) || (hasPanicked && !lacksPort(exit)) ? "panic" : "exit";
 }
 
 /** Whether the error with which the node has ended says that its port was taken. */

@@ -7,7 +7,7 @@ import { finishSentence } from "../sentence.js";
 import type { CheckResult } from "../verdict.js";
 import { reportsDefect } from "./error-reports.js";
 import { excuseOnce, joinIfAny } from "./excuses.js";
-import { identifyCause, lacksPort, quoteCause, readCause } from "./exit-cause.js";
+import { hasFatalSignal, identifyCause, lacksPort, quoteCause, readCause } from "./exit-cause.js";
 import { nameDiskFault } from "./fault-names.js";
 import { faultIntervals } from "./fault-times.js";
 import { type Blame, blameMachine } from "./machine.js";
@@ -170,7 +170,7 @@ function findExcuse(exit: RecordedExit, history: History, record: RunRecord): Bl
 
 /** No fault gives a program a reason to fail an assertion, or to touch memory that it does not have. */
 const hasCrashed = (exit: RecordedExit): boolean =>
-  /SIG(?:ABRT|BUS|FPE|ILL|SEGV)/.test(exit.status) || reportsDefect(readCause(exit).why);
+  hasFatalSignal(exit) || reportsDefect(readCause(exit).why);
 
 /** kvtest notices a signal of its own, and the exit of a node, within this time of each other. */
 const SAME_MOMENT_NS = 1e9;

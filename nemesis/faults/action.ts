@@ -195,7 +195,7 @@ async function hold(
   let asked = at;
   const doing = new Calls(context, () => run(target.name, asked));
   const undoing = new Calls(context, () => undo!(target.name));
-  if (wipes) target.allowExit?.(REPLACED, Infinity);
+  if (wipes) target.allowExit?.(REPLACED, Infinity, { isRemoved: true });
 
   await doing.callOnce();
   asked = undefined;

@@ -359,8 +359,11 @@ export class Cluster implements TestCluster {
       kill: () => node.kill(),
       terminate: () => node.terminate(),
       start: async () => void (await node.start()),
-      allowExit: (reason, forMs) =>
-        node.allowExit(reason, forMs, () => this.isResponding(node.name, ANSWER_TIMEOUT_MS)),
+      allowExit: (reason, forMs, options) =>
+        node.allowExit(reason, forMs, {
+          ...options,
+          answers: () => this.isResponding(node.name, ANSWER_TIMEOUT_MS),
+        }),
     }));
 
     const { faults: network } = this.#network;
@@ -397,7 +400,7 @@ export class Cluster implements TestCluster {
     return {
       members: membership.members,
       remove: async (name) => {
-        this.#nodeNamed(name).allowExit(REMOVED, Number.POSITIVE_INFINITY);
+        this.#nodeNamed(name).allowExit(REMOVED, Infinity, { isRemoved: true });
         await membership.remove(name);
         await this.#nodeNamed(name).kill();
       },

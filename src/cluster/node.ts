@@ -7,7 +7,7 @@ import { statSync } from "node:fs";
 import { setTimeout as sleep } from "node:timers/promises";
 import { errorMessage } from "../../checker/base/text.js";
 import { reportsFailure } from "../../checker/run/error-reports.js";
-import { lacksPort, readCause } from "../../checker/run/exit-cause.js";
+import { classifyEnd, hasFatalSignal, lacksPort, readCause } from "../../checker/run/exit-cause.js";
 import type { NodeExit } from "../../checker/run/run-record.js";
 import type { ProcessState, ProcessTarget } from "../../nemesis/host/process-group.js";
 import type { Address } from "../core/endpoint.js";
@@ -68,7 +68,6 @@ const ASK_AGAIN_MS = 200;
 const FIRST_STARTS_MAX = 12;
 /** strace stops a node at each call, so its start gets this many times as long. */
 const TRACED_FACTOR = 4;
-const CRASH_SIGNALS: readonly string[] = ["SIGABRT", "SIGBUS", "SIGFPE", "SIGILL", "SIGSEGV"];
 
 export const describeStatus = ({ code, signal }: ExitStatus): string => {
   if (signal !== null) return `signal ${signal}`;
@@ -98,7 +97,7 @@ class EarlyExit extends NodeStartError {
   constructor(message: string, status: ExitStatus, exit: NodeExit) {
     super(message);
     const hasCrashed =
-      CRASH_SIGNALS.includes(status.signal ?? "") ||
+      hasFatalSignal(exit) ||
       exit.log.some(reportsFailure) ||
       // A store with a fixed port can run only once on a machine.
       (readCause(exit).kind === "fatal" && !lacksPort(exit));
@@ -108,6 +107,16 @@ class EarlyExit extends NodeStartError {
 }
 
 type Allowance = Pick<NodeExit, "allowed" | "excuse">;
+
+/** An exit of which it is not yet known whether it is allowed. */
+type SeenExit = Omit<NodeExit, keyof Allowance>;
+
+interface AllowOptions {
+  /** Whether the node is only removed, which gives it no reason to panic. Default: it is harmed. */
+  readonly isRemoved?: boolean;
+  /** Whether the node answers now. Default: it does. */
+  readonly answers?: () => Promise<boolean>;
+}
 
 /** A supervisor starts a node again and again until those that it needs are up. */
 const AT_FIRST_START: Allowance = {
@@ -148,6 +157,8 @@ export class ClusterNode {
   #lastListeners: readonly Address[] = [];
   /** Why the node may exit, and until when (`performance.now`). */
   readonly #allowances = new Map<string, number>();
+  /** Those of the reasons that stand for a removal. */
+  readonly #removals = new Set<string>();
   /** Called when the node ends although kvtest did not stop it, or does not become ready. */
   onUnexpectedExit: ((exit: NodeExit) => void) | null = null;
   /** The exits that a restart has followed while `onUnexpectedExit` was not set. */
@@ -247,7 +258,9 @@ export class ClusterNode {
    * Declares that exits are correct behaviour for `forMs`. A finite period begins only when the node
    * `answers`, because a process that has given up may take long to end.
    */
-  allowExit(reason: string, forMs: number, answers = async (): Promise<boolean> => true): void {
+  allowExit(reason: string, forMs: number, options: AllowOptions = {}): void {
+    const { isRemoved = false, answers = async (): Promise<boolean> => true } = options;
+    if (isRemoved) this.#removals.add(reason);
     if (forMs === 0 || forMs === Infinity) return void this.#allowances.set(reason, forMs);
 
     const { signal } = this.#alive;
@@ -324,12 +337,17 @@ export class ClusterNode {
     const level = state === "stopping" || this.definition.role === "task" ? "info" : "warn";
     this.#options.log?.(`${this.name} ${ending}`, { status: describeStatus(status) }, level);
     if (state === "stopping") {
-      if (this.#wasReady) this.#healthyLog.push({ from: this.#logFrom, to: this.#measureLog() });
+      if (!this.#wasReady) return status;
+
+      // A node may crash on its way down, or just before the signal of kvtest.
+      const exit =
+        status.signal === "SIGKILL" ? null : this.#readExit("running", describeStatus(status));
+      if (exit !== null && classifyEnd(exit) !== "exit") this.#report(exit, status);
+      else this.#healthyLog.push({ from: this.#logFrom, to: this.#measureLog() });
       return status;
     }
 
-    const log = readLogEnd(this.#options.logFile, this.#logFrom);
-    this.#report(state, describeStatus(status), this.#findAllowance(status, log));
+    this.#report(this.#readExit(state, describeStatus(status)), status);
     // The fault that this process has met is over, so nothing else would bring the node back.
     const isAftermath = Number.isFinite(this.#findFaultAllowance()?.[1]);
     if (state === "running" && (this.definition.restart === true || isAftermath)) {
@@ -343,13 +361,17 @@ export class ClusterNode {
     return statSync(this.#options.logFile, { throwIfNoEntry: false })?.size ?? 0;
   }
 
-  #report(state: NodeExit["state"], status: string, allowance: Allowance): void {
+  #readExit(state: NodeExit["state"], status: string): SeenExit {
     const start = state === "running" ? [{ from: this.#logFrom, to: this.#logAtProbe }] : [];
     const logged = readExitLog(this.#options.logFile, this.#logFrom, [
       ...this.#healthyLog,
       ...start,
     ]);
-    const exit = { node: this.name, state, status, ...logged, ...allowance };
+    return { node: this.name, state, status, ...logged };
+  }
+
+  #report(seen: SeenExit, status: ExitStatus | null): void {
+    const exit = { ...seen, ...this.#findAllowance(seen, status) };
     if (this.onUnexpectedExit !== null) this.onUnexpectedExit(exit);
     else if (this.definition.restart === true) {
       // Nobody else would ever notice, because the node comes back.
@@ -361,21 +383,30 @@ export class ClusterNode {
    * Says why an exit is allowed, if it is. `status` is null if the node did not exit, but did not become
    * ready either. That a node is restarted allows nothing.
    */
-  #findAllowance(status: ExitStatus | null, log: readonly string[]): Allowance {
-    const [byFault] = this.#findFaultAllowance() ?? [];
+  #findAllowance(exit: SeenExit, status: ExitStatus | null): Allowance {
+    const end = classifyEnd(exit);
+    const fits = (reason: string): boolean =>
+      end === "exit" || (end === "panic" && !this.#removals.has(reason));
+    const [byFault] = this.#findFaultAllowance(fits) ?? [];
     if (byFault !== undefined) return { allowed: byFault, excuse: "harmed-node" };
 
     const { mayExit } = this.definition;
     if (status === null || mayExit === undefined) return { allowed: null };
     const { codes, log: text } = mayExit;
     const hasCode = codes === undefined || (status.code !== null && codes.includes(status.code));
-    const hasText = text === undefined || log.some((line) => line.includes(text));
+    const hasText =
+      text === undefined ||
+      readLogEnd(this.#options.logFile, this.#logFrom).some((line) => line.includes(text));
     return { allowed: hasCode && hasText ? "its definition allows that" : null };
   }
 
   /** The first reason for which a fault allows an exit now, and until when it does. */
-  #findFaultAllowance(): readonly [string, number] | undefined {
-    return [...this.#allowances].find(([, untilMs]) => performance.now() < untilMs);
+  #findFaultAllowance(
+    fits: (reason: string) => boolean = () => true,
+  ): readonly [string, number] | undefined {
+    return [...this.#allowances].find(
+      ([reason, untilMs]) => performance.now() < untilMs && fits(reason),
+    );
   }
 
   async #restartLater(): Promise<void> {
@@ -472,7 +503,7 @@ export class ClusterNode {
         }
         const status = `not ready within ${Math.round(waitedMs / 100) / 10} s`;
         if (this.#state === "starting") {
-          this.#report("not-ready", status, this.#findAllowance(null, []));
+          this.#report(this.#readExit("not-ready", status), null);
         }
         reject(new SlowStart(failure(`was ${status}`).message));
       };
@@ -487,12 +518,15 @@ export class ClusterNode {
       if (missing !== null) throw failure(`lacks ${missing}`);
       const why = this.definition.role === "task" ? "failed" : "ended before it was ready";
       const logged = readExitLog(logFile, this.#logFrom);
-      throw new EarlyExit(failure(why).message, status!, {
+      const exit: SeenExit = {
         node: this.name,
         state: "first-start",
         status: describeStatus(status!),
         ...logged,
-        ...this.#findAllowance(status, logged.log),
+      };
+      throw new EarlyExit(failure(why).message, status!, {
+        ...exit,
+        ...this.#findAllowance(exit, status),
       });
     });
 

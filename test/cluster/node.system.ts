@@ -200,7 +200,7 @@ test.each([
   const exit = new Promise<NodeExit>((resolve) => (node.onUnexpectedExit = resolve));
 
   await node.start();
-  node.allowExit("its disk failed", 1, async () => answers);
+  node.allowExit("its disk failed", 1, { answers: async () => answers });
   await sleep(50);
   process.kill(node.pid!, "SIGKILL");
   const { allowed } = await exit;
@@ -208,6 +208,39 @@ test.each([
   await node.stop();
   await guardian.close();
   expect(allowed).toBe(answers ? null : "its disk failed");
+});
+
+const PANIC = "echo panic: gave up >&2; exit 2";
+
+test.each([
+  ["is removed", "exit 1", true],
+  ["is removed", PANIC, false],
+  ["is removed", "kill -SEGV $$", false],
+  ["is harmed", PANIC, true],
+  ["is harmed", "kill -SEGV $$", false],
+  ["is asked to stop", "exit 1", true],
+  ["is asked to stop", "kill -SEGV $$", false],
+])("whether a node that %s may end with %j: %s", async (event, end, may) => {
+  const dir = freshDir();
+  const guardian = new Guardian(dir);
+  const ready = '{"ready":true,"name":"n1","port":1,"httpPort":2,"pid":3}';
+  const script = `trap '${end}' TERM; echo '${ready}'; while :; do sleep 0.02; done`;
+  const launch = () => ({ command: "sh", args: ["-c", script] });
+  const node = createNode({ ...PROMPT, launch }, dir, guardian);
+  const exits: NodeExit[] = [];
+  node.onUnexpectedExit = (exit) => void exits.push(exit);
+
+  await node.start();
+  if (event === "is asked to stop") {
+    await node.terminate();
+  } else {
+    node.allowExit(event, Infinity, { isRemoved: event === "is removed" });
+    process.kill(node.pid!, "SIGTERM");
+    await expect.poll(() => exits).toHaveLength(1);
+  }
+  await node.stop();
+  await guardian.close();
+  expect(exits.every(({ allowed }) => allowed !== null)).toBe(may);
 });
 
 test("a failed restart shows only what the healthy start has not logged, each time", async () => {

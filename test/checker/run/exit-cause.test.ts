@@ -6,7 +6,7 @@ import { groupBy } from "es-toolkit";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { reportsFailure } from "../../../checker/run/error-reports.js";
-import { findCause, identifyCause } from "../../../checker/run/exit-cause.js";
+import { classifyEnd, findCause, identifyCause } from "../../../checker/run/exit-cause.js";
 import { findForm } from "../../../checker/run/log-form.js";
 import { chooseSeed, rounds } from "../../support/rounds.js";
 
@@ -185,4 +185,19 @@ test("the status identifies an exit without a new line, or by a signal that come
 test("a line that gives a reason for the end is no farewell, however long it is", () => {
   const reason = `${"very ".repeat(200)}bad index, exiting`;
   expect(explain("store", `started\nis leader\n${reason}\nINFO server stopped`).why).toBe(reason);
+});
+
+test.each([
+  ["exit code 1", "error: this member was removed", "exit"],
+  ["exit code 0", "panic: recovered long ago", "exit"],
+  ["signal SIGKILL", "panic: recovered long ago", "exit"],
+  ["exit code 2", "panic: cannot sync", "panic"],
+  ["exit code 101", "thread 'worker' panicked at src/log.rs:3:5:\nremoved", "panic"],
+  ["signal SIGABRT", "", "panic"],
+  ["exit code 134", "", "panic"],
+  ["signal SIGSEGV", "", "defect"],
+  ["exit code 139", "", "defect"],
+  ["exit code 2", "panic: runtime error: invalid memory address", "defect"],
+])("an end with %s after the line %j is of the kind %s", (status, line, kind) => {
+  expect(classifyEnd({ status, log: split(line) })).toBe(kind);
 });
