@@ -55,7 +55,12 @@ export const TIMEOUT_PROGRAM = '"$(command -v gnutimeout || echo timeout)"';
 const SET_UP = `
 read -r pid _ </proc/self/stat
 mount -n -t proc proc /proc
-if hostname "$1" 2>/dev/null; then ${addHosts('"${2:-127.0.0.1 $1}"', '"$3"')}; fi
+set_name() {
+  if command -v hostname >/dev/null; then hostname "$1"; return; fi
+  echo "$1" >/proc/sys/kernel/hostname || lacks_program=yes
+}
+if set_name "$1" 2>/dev/null; then ${addHosts('"${2:-127.0.0.1 $1}"', '"$3"')}; fi
+[ -z "$lacks_program" ] || { echo "kvtest: the program hostname is not installed" >&2; exit 1; }
 [ -z "$4" ] || mount -n --no-canonicalize --bind /proc "$4"
 [ -z "$5" ] || mount -n --no-canonicalize -t tmpfs -o nosuid kvtest "$5"
 echo "$pid"
