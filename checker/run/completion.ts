@@ -83,6 +83,8 @@ export interface CompletionDetails extends Coverage {
   readonly reached: Reached | null;
   /** Whether a takeover or another situation is all that a pass lacks. */
   readonly hasMissedAim: boolean;
+  /** Set if all that a pass lacks is a power failure that reaches the files with the data. */
+  readonly hasMissedData?: boolean;
   readonly interrupted: boolean;
   /** If the run was stopped while it waited for the database to serve or agree: what was wrong. */
   readonly abandonedWait?: string;
@@ -111,11 +113,17 @@ export function checkCompletion(
   const shared = (record?.sharedFiles ?? [])
     .slice(0, 1)
     .map((file) => `the nodes share files, such as ${file}`);
+  const spared = history.faults
+    .flatMap(({ value }) => readSpared(value))
+    .filter(({ preventsPass }) => preventsPass)
+    .slice(0, 1)
+    .map(({ what, why }) => `${what} were not tested, although that file has the data: ${why}`);
   const reasons = [
     ...(record?.unwritable ? [record.unwritable.why] : []),
     ...shared,
     ...atEnd,
     ...before,
+    ...spared,
   ];
 
   // Whatever else is missing explains why the trials fell short, so it is said instead.
@@ -148,6 +156,7 @@ export function checkCompletion(
     details: {
       reached,
       hasMissedAim: missedAim !== "",
+      hasMissedData: (spared.length > 0 && reasons.length === 1) || undefined,
       interrupted,
       abandonedWait: record?.end === "complete" ? undefined : record?.parked,
       endedEarly: interrupted || silent !== null,

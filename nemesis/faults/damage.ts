@@ -260,8 +260,10 @@ async function changeFiles(
       // A node that keeps everything can make up for the loss of the others. But a node may have
       // had no reason to write, so it is enough that one of them had something to lose.
       effective:
-        changed.every(({ description, isUnfollowed }) => description !== null && !isUnfollowed) &&
-        changed.some(({ isIdle }) => !isIdle),
+        changed.every(
+          ({ description, isUnfollowed, hasKeptData }) =>
+            description !== null && !isUnfollowed && !hasKeptData,
+        ) && changed.some(({ isIdle }) => !isIdle),
       ...(untested.length > 0 && { untested }),
       evidence: changed
         .map(({ target, description, startError }) => {

@@ -33,12 +33,12 @@ export type FaultyDisk = Required<Pick<Target, "setDisk" | "diskHits">>;
 /**
  * The system calls of each kind. With `?`, strace accepts a call that this processor does not have.
  * strace cannot see the file of an `io_submit`, so that counts as a sync: databases use it to write
- * past the page cache.
+ * past the page cache. `sync_file_range` is no sync, and its failure need not hide one from the next.
  */
 export const CALLS = {
   read: "read,readv,pread64,preadv,?preadv2",
   write: "write,writev,pwrite64,pwritev,?pwritev2",
-  fsync: "fsync,fdatasync,?sync_file_range,msync,io_submit",
+  fsync: "fsync,fdatasync,msync,io_submit",
 } as const;
 
 /** What strace does for a failure. */
@@ -101,6 +101,29 @@ export const DETACH_MAX_MS = 250;
 /** The arguments of setpriv that end strace with this process, even after SIGKILL. */
 export const STRACE = ["--pdeathsig", "KILL", "strace"];
 
+/**
+ * Attaches strace, whose command is the arguments, to a process that ends once it is traced. A system may
+ * let strace start a program, and yet not attach to one. Like a node, that process is in a user namespace
+ * if possible, where fewer systems forbid it.
+ */
+const TRY_TO_ATTACH = `
+enter="unshare --user --map-root-user"
+$enter true 2>/dev/null || enter=
+$enter /bin/sh -c '
+  trap exit TERM
+  echo $$
+  while [ -r /proc/self/status ]; do
+    while read -r name value; do
+      if [ "$name" = TracerPid: ] && [ "$value" != 0 ]; then exit; fi
+    done </proc/self/status
+  done' | {
+  read -r pid
+  "$@" -p "$pid"
+  status=$?
+  kill "$pid" 2>/dev/null
+  exit $status
+}`;
+
 /** The result of trying strace, which is done once. */
 let obstacle: { readonly why: string | null } | null = null;
 
@@ -111,22 +134,16 @@ export function explainNoDiskFaults(): string | null {
   if (missing !== undefined) return `disk faults require ${missing}, which is not installed`;
 
   if (obstacle === null) {
-    const args = [
-      ...STRACE,
-      "-qq",
-      "-e",
-      "trace=fsync",
-      "-e",
-      "inject=fsync:delay_enter=1",
-      "true",
-    ];
-    const result = execaSync("setpriv", args, { reject: false });
+    const strace = [...STRACE, "-qq", "-e", "trace=fsync", "-e", "inject=fsync:delay_enter=1"];
+    const result = execaSync("/bin/sh", ["-c", TRY_TO_ATTACH, "sh", "setpriv", ...strace], {
+      reject: false,
+    });
     obstacle = { why: result.failed ? explainFailure(quoteFailure(result)) : null };
   }
   return obstacle.why;
 }
 
-function explainFailure(printed: string): string {
+export function explainFailure(printed: string): string {
   const last = printed.trim().split("\n").at(-1) ?? "";
   return /not permitted|denied/i.test(printed)
     ? `disk faults require ptrace, which is denied (${last}); allow it with sysctl kernel.yama.ptrace_scope=0, ` +

@@ -6,19 +6,31 @@
 import * as fs from "node:fs";
 import { dirname } from "node:path";
 import { setImmediate as nextTurn } from "node:timers/promises";
-import { type Change, type Edit, restore, undoAll, undoSome } from "./unsynced-changes.js";
+import { type Descriptor, OpenDescriptors } from "./open-descriptors.js";
+import type { TracedCall } from "./traced-calls.js";
+import {
+  type Change,
+  type Edit,
+  omitSaved,
+  restore,
+  undoAll,
+  undoSome,
+} from "./unsynced-changes.js";
 
-/** How a program has opened a file. Duplicates of a descriptor share one of these. */
-export interface Descriptor {
-  position: number;
-  readonly appends: boolean;
-  /** Whether each write is synced before it returns. */
-  readonly syncs: boolean;
+/** What a file keeps beside its data. */
+export interface Attributes {
+  readonly mode: number;
+  readonly mtimeMs: number;
 }
+
+/** When a change was made. */
+type Moment = Pick<TracedCall, "endedAt" | "timeMs">;
 
 interface TracedChange extends Change {
   /** The line of the trace on which the change ended. */
   readonly endedAt: number;
+  /** The time of the file before it. */
+  readonly mtimeMs: number;
 }
 
 /** A part of a write whose sync has failed. No later sync saves it, unless it is written again. */
@@ -26,24 +38,31 @@ interface FailedWrite {
   readonly write: TracedChange;
   readonly from: number;
   readonly to: number;
+  /** The line on which that sync ended. */
+  readonly failedAt: number;
 }
 
 export class FollowedFile {
-  readonly descriptors = new Map<number, Descriptor>();
+  readonly descriptors = new OpenDescriptors();
   /** Why it is not known what was synced, in a word or two, or null if that is known. */
   doubt: string | null = null;
   /** Whether it is mapped into memory, so that `msync` may sync it. */
   isMapped = false;
   hasChanged = false;
   size: number;
+  /** Its attributes, as the calls have left them. A removed file can no longer be asked. */
+  mode: number;
+  mtimeMs: number;
   readonly #copy: string;
   #unsynced: TracedChange[] = [];
   #failed: readonly FailedWrite[] = [];
   /** The line on which the latest sync began that has failed. */
   #failedAt = 0;
 
-  /** @param size what `copy` has of the file, which counts as synced */
-  constructor(copy: string, size: number) {
+  /** `size` is what `copy` has of the file, which counts as synced. */
+  constructor(copy: string, { size, mode, mtimeMs }: Attributes & { readonly size: number }) {
+    this.mode = mode;
+    this.mtimeMs = mtimeMs;
     this.#copy = copy;
     this.size = size;
     this.#useCopy((fd) => {
@@ -61,22 +80,24 @@ export class FollowedFile {
     return this.#failed.length > 0;
   }
 
-  write(position: number, data: Buffer, endedAt: number): void {
+  write(position: number, data: Buffer, { endedAt, timeMs }: Moment): void {
     if (data.length === 0) return;
     this.#useCopy((fd) => {
       this.#remember(fd, { position, length: data.length, endedAt }, position + data.length);
       writeAt(fd, position, data);
       this.size = Math.max(this.size, position + data.length);
     });
+    this.mtimeMs = timeMs;
   }
 
-  resize(size: number, endedAt: number): void {
+  resize(size: number, { endedAt, timeMs }: Moment): void {
     if (size === this.size) return;
     this.#useCopy((fd) => {
       this.#remember(fd, { position: size, length: 0, endedAt }, Infinity);
       fs.ftruncateSync(fd, size);
       this.size = size;
     });
+    this.mtimeMs = timeMs;
   }
 
   /** A sync promises nothing for changes that ended after it began. */
@@ -84,11 +105,32 @@ export class FollowedFile {
     this.#unsynced = this.#unsynced.filter(({ endedAt }) => endedAt > beganAt);
   }
 
+  /** Saves only this write, as O_DSYNC does. */
+  syncWrite(write: Pick<Change, "position" | "length">): void {
+    if (write.length > 0) this.#unsynced = omitSaved(this.#unsynced, write, this.size);
+  }
+
+  /**
+   * Takes note that a sync through one of these descriptors has succeeded. Linux reports a failure to every
+   * descriptor that was open at the time (fsync(2)), but strace fails only one call. So a failure that this
+   * sync would have reported must lose nothing.
+   */
+  confirmSync(descriptors: readonly Descriptor[], endedAt: number): void {
+    const checkedAt = Math.min(...descriptors.map((one) => one.checkedAt));
+    this.#failed = this.#failed.filter(({ failedAt }) => failedAt <= checkedAt);
+    noteChecked(descriptors, endedAt);
+  }
+
   /**
    * Linux takes the pages of a failed sync for clean, so they last only as long as its cache has them
    * (Rebello et al., "Can Applications Recover from fsync Failures?", ATC 2020, section 3).
    */
-  failSync(beganAt: number): void {
+  failSync(
+    descriptors: readonly Descriptor[],
+    call: Pick<TracedCall, "beganAt" | "endedAt">,
+  ): void {
+    const { beganAt, endedAt: failedAt } = call;
+    noteChecked(descriptors, failedAt);
     for (const change of this.#unsynced.filter(({ endedAt }) => endedAt > this.#failedAt)) {
       const { position, length, endedAt } = change;
       if (endedAt > beganAt) {
@@ -96,7 +138,10 @@ export class FollowedFile {
       } else if (length === 0) {
         this.#rewrite(position, Infinity);
       } else {
-        this.#failed = [...this.#failed, { write: change, from: position, to: position + length }];
+        this.#failed = [
+          ...this.#failed,
+          { write: change, from: position, to: position + length, failedAt },
+        ];
       }
     }
     this.#failedAt = Math.max(this.#failedAt, beganAt);
@@ -123,12 +168,15 @@ export class FollowedFile {
    */
   dropUnsynced(path: string, draw?: () => number): void {
     const isTorn = draw !== undefined && !this.hasFailedWrites;
-    editFile(path, isTorn ? undoSome(this.#unsynced, draw) : this.#listLosses());
+    if (isTorn) editFile(path, undoSome(this.#unsynced, draw));
+    else editFile(path, this.#listLosses(), this.#unsynced[0]?.mtimeMs);
   }
 
   /** Brings back a file that has lost its name, with what it had synced. */
   restoreAt(path: string): void {
     fs.copyFileSync(this.#copy, path, fs.constants.COPYFILE_EXCL);
+    fs.chmodSync(path, this.mode);
+    setTime(path, this.mtimeMs);
     this.dropUnsynced(path);
   }
 
@@ -155,10 +203,14 @@ export class FollowedFile {
   }
 
   /** Keeps the bytes up to `to` that a change is about to replace. */
-  #remember(fd: number, change: Omit<TracedChange, "size" | "bytes">, to: number): void {
+  #remember(
+    fd: number,
+    change: Omit<TracedChange, "size" | "bytes" | "mtimeMs">,
+    to: number,
+  ): void {
     const { position } = change;
     const bytes = readAt(fd, position, Math.max(0, Math.min(to, this.size) - position));
-    this.#unsynced.push({ ...change, size: this.size, bytes });
+    this.#unsynced.push({ ...change, size: this.size, bytes, mtimeMs: this.mtimeMs });
     this.#rewrite(position, to);
     this.hasChanged = true;
   }
@@ -184,6 +236,11 @@ export class FollowedFile {
   }
 }
 
+/** If it is not known which descriptor has made the sync, each of them may still be told of a failure. */
+function noteChecked(descriptors: readonly Descriptor[], at: number): void {
+  if (descriptors.length === 1) descriptors[0]!.checkedAt = at;
+}
+
 /** The doubt about a file that the calls of its program do not explain. */
 export const UNSEEN = "unseen changes";
 
@@ -205,12 +262,18 @@ export function useFile<T>(path: string, flags: number, use: (fd: number) => T):
   }
 }
 
-function editFile(path: string, edits: readonly Edit[]): void {
+/** Without `mtimeMs`, the file keeps its time. */
+function editFile(path: string, edits: readonly Edit[], mtimeMs?: number): void {
   // A program may take away its own permission to write.
-  const { mode } = fs.statSync(path);
-  fs.chmodSync(path, mode | 0o600);
+  const before = fs.statSync(path);
+  fs.chmodSync(path, before.mode | 0o600);
   useFile(path, fs.constants.O_RDWR, (fd) => applyEdits(fd, edits));
-  fs.chmodSync(path, mode);
+  fs.chmodSync(path, before.mode);
+  setTime(path, mtimeMs ?? before.mtimeMs);
+}
+
+export function setTime(path: string, mtimeMs: number): void {
+  fs.lutimesSync(path, fs.lstatSync(path).atimeMs / 1000, mtimeMs / 1000);
 }
 
 function applyEdits(fd: number, edits: readonly Edit[]): void {

@@ -11,23 +11,30 @@ import { join, relative, resolve } from "node:path";
 import type { ProcessId } from "../system.js";
 import { attempt, locateFromRoot } from "./file-boundary.js";
 import { listOwnFiles } from "./files.js";
-import { type Descriptor, FollowedFile, readAt, UNSEEN, useFile } from "./followed-file.js";
+import { type Attributes, FollowedFile, readAt, UNSEEN, useFile } from "./followed-file.js";
+import type { Caller, Descriptor } from "./open-descriptors.js";
 import { readData, readPath, type TracedCall } from "./traced-calls.js";
 import { UnsyncedNames } from "./unsynced-names.js";
 
 const WRITES = ["write", "writev", "pwrite64", "pwritev", "pwritev2"];
-export const SYNCS = ["fsync", "fdatasync", "sync_file_range", "sync_file_range2", "msync"];
+/** `sync_file_range` is none of them, because it saves no metadata and flushes no cache of a disk. */
+export const SYNCS = ["fsync", "fdatasync", "msync"];
 /** These calls move the position at which the next write begins. */
 export const READS = ["read", "readv"];
-/** These calls change or sync files with data that strace does not show. */
-const OPAQUE = ["io_submit", "copy_file_range", "sendfile", "splice"];
+/** These calls copy data that strace does not show. Each has the places of its descriptors, and of the offset to read at. */
+const COPIES = new Map([
+  ["sendfile", { target: 0, source: 1, offset: 2 }],
+  ["copy_file_range", { source: 0, offset: 1, target: 2 }],
+  ["splice", { source: 0, offset: 1, target: 2 }],
+]);
 
 /** The calls that strace must show. */
 export const FOLLOWED_CALLS = [
   ...WRITES,
   ...SYNCS,
   ...READS,
-  ...OPAQUE,
+  ...COPIES.keys(),
+  ..."io_submit umask chmod fchmod fchmodat fchmodat2 utimensat".split(" "),
   ..."mkdir mkdirat rmdir chdir fchdir".split(" "),
   ..."sync syncfs open openat openat2 creat dup dup2 dup3 fcntl lseek mmap".split(" "),
   ..."truncate ftruncate fallocate rename renameat renameat2 link linkat unlink unlinkat".split(
@@ -36,22 +43,29 @@ export const FOLLOWED_CALLS = [
 ];
 
 /** The doubt about a file that its program can change without any call. */
-const MAPPED = "mmap";
+export const MAPPED = "mmap";
 
 /** What a program has at one moment. The paths of its descriptors and mappings are the kernel's. */
 export interface ProgramFiles {
-  readonly files: ReadonlyMap<string, Pick<fs.Stats, "size" | "mtimeMs">>;
-  readonly descriptors: readonly (Descriptor & { readonly path: string; readonly fd: number })[];
+  readonly files: ReadonlyMap<string, Attributes & { readonly size: number }>;
+  readonly folders: ReadonlyMap<string, Attributes>;
+  readonly descriptors: readonly {
+    readonly pid: number;
+    readonly path: string;
+    readonly fd: number;
+    readonly descriptor: Descriptor;
+  }[];
   readonly mappings: readonly { readonly path: string; readonly isWritable: boolean }[];
   readonly cwd: string;
+  readonly umask: number;
 }
 
 /** @throws if a file, a descriptor or a process disappears meanwhile */
 export function listProgramFiles(folder: string, processes: readonly ProcessId[]): ProgramFiles {
-  const { O_APPEND, O_DSYNC, O_DIRECT } = fs.constants;
+  const { O_APPEND, O_DSYNC } = fs.constants;
   const folders = processes.map(({ pid }) => `/proc/${pid}`);
 
-  const descriptors = folders.flatMap((proc) =>
+  const descriptors = folders.flatMap((proc, i) =>
     fs.readdirSync(`${proc}/fd`).flatMap((fd) => {
       const path = attempt(() => fs.readlinkSync(`${proc}/fd/${fd}`), "");
       if (!path.startsWith(folder)) return [];
@@ -60,8 +74,8 @@ export function listProgramFiles(folder: string, processes: readonly ProcessId[]
       const flags = Number.parseInt(/^flags:\s+(\d+)/m.exec(info)![1]!, 8);
       const position = Number(/^pos:\s+(\d+)/m.exec(info)![1]);
       const appends = (flags & O_APPEND) !== 0;
-      const syncs = (flags & (O_DSYNC | O_DIRECT)) !== 0;
-      return { path, fd: Number(fd), position, appends, syncs };
+      const descriptor = { position, appends, syncs: (flags & O_DSYNC) !== 0, checkedAt: 0 };
+      return { pid: processes[i]!.pid, path, fd: Number(fd), descriptor };
     }),
   );
 
@@ -71,10 +85,24 @@ export function listProgramFiles(folder: string, processes: readonly ProcessId[]
 
   return {
     files: new Map(listOwnFiles(folder).map((path) => [path, fs.statSync(path)])),
+    folders: new Map(listFolders(folder).map((path) => [path, fs.statSync(path)])),
     descriptors,
     mappings,
     cwd: fs.readlinkSync(`${folders.at(-1)}/cwd`),
+    umask: Number.parseInt(readStatus(processes.at(-1)!.pid, "Umask") ?? "22", 8),
   };
+}
+
+/** The folders below this one, without those behind links. */
+const listFolders = (folder: string): readonly string[] =>
+  attempt(() => fs.readdirSync(folder, { withFileTypes: true }), [])
+    .filter((entry) => entry.isDirectory())
+    .flatMap(({ name }) => [join(folder, name), ...listFolders(join(folder, name))]);
+
+/** A number that the kernel has about a thread, or null if that has ended. */
+function readStatus(thread: string | number, field: "Umask" | "Tgid"): string | null {
+  const status = attempt(() => fs.readFileSync(`/proc/${thread}/status`, "latin1"), "");
+  return new RegExp(String.raw`^${field}:\s(\d+)`, "m").exec(status)?.[1] ?? null;
 }
 
 /** Matches a line of /proc/PID/maps, such as `7f00-7f80 rw-s 00000000 fe:00 12   /data/index`. */
@@ -94,6 +122,9 @@ export interface DroppedWrites {
   readonly unknown: readonly { readonly file: string; readonly why: string }[];
 }
 
+/** A file whose creation was not seen has a doubt, so it never comes back with these attributes. */
+const EMPTY = { size: 0, mode: 0, mtimeMs: 0 };
+
 export class FollowedFolder {
   readonly #folder: string;
   readonly #copies: string;
@@ -105,6 +136,9 @@ export class FollowedFolder {
   /** By its number, the descriptor that was last opened for reading and writing. strace shows no path for a read. */
   readonly #readable = new Map<number, Descriptor>();
   readonly #files = new Map<string, FollowedFile>();
+  readonly #folders: Map<string, Attributes>;
+  readonly #callers = new Map<string, Caller>();
+  #umask: number;
   /** The working directory that strace has last shown for each thread, and for any. */
   readonly #cwds = new Map<string, string>();
   #cwd: string;
@@ -120,12 +154,14 @@ export class FollowedFolder {
     this.#copies = copies;
     this.#copied = new Map(start.files);
     this.#cwd = start.cwd;
-    for (const [path, { size }] of start.files) {
-      this.#files.set(path, new FollowedFile(join(copies, "start", relative(folder, path)), size));
+    this.#folders = new Map(start.folders);
+    this.#umask = start.umask;
+    for (const [path, stats] of start.files) {
+      this.#files.set(path, new FollowedFile(join(copies, "start", relative(folder, path)), stats));
     }
-    for (const { path, fd, ...opened } of start.descriptors) {
-      addDescriptor(this.#find(path), fd, opened);
-      this.#readable.set(fd, opened);
+    for (const { pid, path, fd, descriptor } of start.descriptors) {
+      this.#find(path)?.descriptors.add({ thread: `${pid}`, process: `${pid}` }, fd, [descriptor]);
+      this.#readable.set(fd, descriptor);
     }
     for (const { path, isWritable } of start.mappings) addMapping(this.#find(path), isWritable);
   }
@@ -147,32 +183,36 @@ export class FollowedFolder {
     }
 
     const file = this.#find(readPath(args[0]));
-    if (call.hasFailed) return file?.failSync(beganAt);
+    const descriptors = this.#findDescriptors(call, args[0]);
+    if (call.hasFailed) return file?.failSync(descriptors, call);
 
-    const descriptor = file?.descriptors.get(Number.parseInt(args[0]!, 10));
     const returned = Number.parseInt(result, 10);
     if (WRITES.includes(name)) {
-      if (file) write(file, call, () => readData(args).subarray(0, returned));
-      if (file && syncsItself(call, descriptor)) this.#syncName({ ...call, beganAt: endedAt });
+      if (file === undefined) return;
+      write(file, call, { descriptors, getData: () => readData(args).subarray(0, returned) });
+      if (syncsItself(call, descriptors)) this.#syncName({ ...call, beganAt: endedAt });
       return;
     }
-    if (OPAQUE.includes(name)) {
-      for (const arg of args) distrust(this.#find(readPath(arg)));
-      return;
+
+    const copy = COPIES.get(name);
+    if (copy !== undefined) {
+      const source = this.#findDescriptors(call, args[copy.source]).at(-1);
+      if (source && args[copy.offset] === "NULL") source.position += returned;
+      return distrust(this.#find(readPath(args[copy.target])));
     }
 
     switch (name) {
+      case "io_submit":
+        for (const arg of args) distrust(this.#find(readPath(arg)));
+        return;
       case "fsync":
       case "fdatasync":
-        this.#syncName(call);
-        return this.#sync(call, (one) => one === file);
-      case "sync_file_range":
-      case "sync_file_range2":
-        // Without this flag, the call is only a hint.
-        if (!args.join().includes("WAIT_AFTER")) return;
+        file?.confirmSync(descriptors, endedAt);
         this.#syncName(call);
         return this.#sync(call, (one) => one === file);
       case "msync":
+        // Without this flag, the call does nothing.
+        if (!args[2]!.includes("MS_SYNC")) return;
         return this.#sync(call, (one) => one.isMapped);
       case "sync":
       case "syncfs":
@@ -188,29 +228,39 @@ export class FollowedFolder {
       case "dup3":
       case "fcntl":
         // strace shows a path after the result only if that is a new descriptor.
-        if (descriptor && readPath(result) !== null) addDescriptor(file, returned, descriptor);
-        return;
+        if (readPath(result) === null) return;
+        return file?.descriptors.add(this.#identify(call), returned, descriptors);
       case "lseek":
-        if (descriptor) descriptor.position = returned;
+        if (descriptors.length > 0) descriptors.at(-1)!.position = returned;
         return;
       case "mmap":
         if (!args[3]!.includes("MAP_SHARED")) return;
         return addMapping(this.#find(readPath(args[4])), args[2]!.includes("PROT_WRITE"));
       case "ftruncate":
-        return file?.resize(Number(args[1]), endedAt);
+        return file?.resize(Number(args[1]), call);
       case "truncate":
-        return this.#files.get(this.#listNames(call)[0]!)?.resize(Number(args[1]), endedAt);
+        return this.#files.get(this.#listNames(call)[0]!)?.resize(Number(args[1]), call);
       case "fallocate":
         if (args[1] === "FALLOC_FL_KEEP_SIZE") return;
         if (args[1] !== "0") return distrust(file);
-        return file?.resize(Math.max(file.size, Number(args[2]) + Number(args[3])), endedAt);
+        return file?.resize(Math.max(file.size, Number(args[2]) + Number(args[3])), call);
+      case "umask":
+        this.#umask = Number.parseInt(args[0]!, 8);
+        return;
+      case "chmod":
+      case "fchmod":
+      case "fchmodat":
+      case "fchmodat2":
+        return this.#changeAttributes(call, { mode: readMode(args) });
+      case "utimensat":
+        return this.#changeAttributes(call, readNewTime(call));
       case "chdir":
         return this.#noteCwd(call, resolve(this.#findCwd(call), readData(args).toString()));
       case "fchdir":
         return this.#noteCwd(call, readPath(args[0]) ?? this.#findCwd(call));
       case "mkdir":
       case "mkdirat":
-        return this.#names.add({ to: this.#listNames(call)[0]!, endedAt });
+        return this.#addFolder(call);
       case "rmdir":
       case "unlink":
       case "unlinkat":
@@ -241,6 +291,9 @@ export class FollowedFolder {
   adoptFiles(): void {
     this.#readable.clear();
     this.#cwds.clear();
+    this.#callers.clear();
+    for (const file of this.#files.values()) file.descriptors.clear();
+    for (const path of listFolders(this.#folder)) this.#folders.set(path, fs.statSync(path));
     for (const path of listOwnFiles(this.#folder)) {
       const stats = fs.statSync(path);
       const file = this.#files.get(path);
@@ -250,7 +303,7 @@ export class FollowedFolder {
       file?.remove();
       const copy = join(this.#copies, String(this.#created++));
       attempt(() => fs.copyFileSync(path, copy, fs.constants.COPYFILE_FICLONE), undefined);
-      this.#files.set(path, new FollowedFile(copy, stats.size));
+      this.#files.set(path, new FollowedFile(copy, stats));
       this.#copied.set(path, stats);
       this.#names.keep(path);
     }
@@ -326,6 +379,41 @@ export class FollowedFolder {
     return this.#cwds.get(thread) ?? this.#cwd;
   }
 
+  #identify({ thread }: TracedCall): Caller {
+    const caller = this.#callers.get(thread) ?? {
+      thread,
+      process: thread === "" ? null : readStatus(thread, "Tgid"),
+    };
+    this.#callers.set(thread, caller);
+    return caller;
+  }
+
+  /** The descriptors that an argument of the call may stand for. */
+  #findDescriptors(call: TracedCall, arg = ""): readonly Descriptor[] {
+    const file = this.#find(readPath(arg));
+    return file?.descriptors.find(this.#identify(call), Number.parseInt(arg, 10)) ?? [];
+  }
+
+  #describeNew({ args, timeMs }: TracedCall): Attributes {
+    return { mode: readMode(args) & ~this.#umask, mtimeMs: timeMs };
+  }
+
+  #addFolder(call: TracedCall): void {
+    const [path = ""] = this.#listNames(call);
+    this.#folders.set(path, this.#describeNew(call));
+    this.#names.add({ to: path, endedAt: call.endedAt });
+  }
+
+  #changeAttributes(call: TracedCall, changes: Partial<Attributes>): void {
+    const [path = this.#locate(readPath(call.args[0]) ?? "/")] = this.#listNames(call);
+    const file = this.#files.get(path);
+    const folder = this.#folders.get(path);
+    if (file !== undefined) Object.assign(file, changes);
+    else if (folder) {
+      this.#folders.set(path, { mode: folder.mode, mtimeMs: folder.mtimeMs, ...changes });
+    }
+  }
+
   #syncName({ args, beganAt }: TracedCall): void {
     const shown = readPath(args[0]);
     if (!shown?.startsWith(this.#folder)) return;
@@ -337,12 +425,13 @@ export class FollowedFolder {
   #remove(call: TracedCall): void {
     const [path = ""] = this.#listNames(call);
     const isFolder = call.name === "rmdir" || call.args.includes("AT_REMOVEDIR");
-    const removed = isFolder ? "folder" : this.#files.get(path);
+    const removed = isFolder ? this.#folders.get(path) : this.#files.get(path);
     this.#files.delete(path);
+    this.#folders.delete(path);
     if (removed === undefined) return;
 
     this.#names.add({ from: path, removed, endedAt: call.endedAt });
-    if (removed !== "folder" && removed.doubt !== null) this.#names.keep(path);
+    if (removed instanceof FollowedFile && removed.doubt !== null) this.#names.keep(path);
   }
 
   /** Any part of such a write may have happened, so the file itself is asked. */
@@ -356,10 +445,14 @@ export class FollowedFolder {
       useFile(locateFromRoot(this.#folder, path), fs.constants.O_RDONLY, (fd) =>
         readAt(fd, position, length),
       );
-    write(file, call, (position) => attempt(() => readBack(position), Buffer.alloc(0)));
+    write(file, call, {
+      descriptors: this.#findDescriptors(call, call.args[0]),
+      getData: (position) => attempt(() => readBack(position), Buffer.alloc(0)),
+    });
   }
 
-  #open({ name, args, endedAt }: TracedCall, result: string): void {
+  #open(call: TracedCall, result: string): void {
+    const { name, args, beganAt, endedAt } = call;
     const fd = Number.parseInt(result, 10);
     const shown = readPath(result);
     this.#readable.delete(fd);
@@ -368,15 +461,21 @@ export class FollowedFolder {
     const flags = name === "creat" ? "O_CREAT|O_TRUNC" : args.join();
     const path = this.#locate(shown);
     if (!this.#files.has(path) && flags.includes("O_CREAT")) {
-      this.#create(path);
+      Object.assign(this.#create(path), this.#describeNew(call));
       this.#names.add({ to: path, endedAt });
     }
 
     const file = this.#files.get(path);
-    const syncs = /\bO_(D?SYNC|DIRECT)\b/.test(flags);
-    const descriptor = { position: 0, appends: flags.includes("O_APPEND"), syncs };
-    if (flags.includes("O_TRUNC")) file?.resize(0, endedAt);
-    addDescriptor(file, fd, descriptor);
+    // O_DIRECT alone saves neither the size of a file nor the cache of a disk (open(2)).
+    const syncs = /\bO_D?SYNC\b/.test(flags);
+    const descriptor = {
+      position: 0,
+      appends: flags.includes("O_APPEND"),
+      syncs,
+      checkedAt: beganAt,
+    };
+    if (flags.includes("O_TRUNC")) file?.resize(0, call);
+    file?.descriptors.add(this.#identify(call), fd, [descriptor]);
     if (flags.includes("O_RDWR")) this.#readable.set(fd, descriptor);
   }
 
@@ -397,7 +496,9 @@ export class FollowedFolder {
     const [from = "", to = ""] = this.#listNames(call);
     if (from === to) return;
 
-    const moved = [...this.#files].filter(([path]) => `${path}/`.startsWith(`${from}/`));
+    const isMoved = ([path]: readonly [string, unknown]): boolean =>
+      `${path}/`.startsWith(`${from}/`);
+    const moved = [...this.#files].filter(isMoved);
     const removed = this.#files.get(to);
     this.#names.add({ from, to, removed, endedAt: call.endedAt });
     if (moved.length === 0 || (removed !== undefined && removed.doubt !== null)) {
@@ -408,6 +509,10 @@ export class FollowedFolder {
     for (const [path, file] of moved) {
       this.#files.delete(path);
       this.#files.set(to + path.slice(from.length), file);
+    }
+    for (const [path, folder] of [...this.#folders].filter(isMoved)) {
+      this.#folders.delete(path);
+      this.#folders.set(to + path.slice(from.length), folder);
     }
   }
 
@@ -429,7 +534,7 @@ export class FollowedFolder {
   }
 
   #create(path: string, doubt: string | null = null): FollowedFile {
-    const file = new FollowedFile(join(this.#copies, String(this.#created++)), 0);
+    const file = new FollowedFile(join(this.#copies, String(this.#created++)), EMPTY);
     file.doubt ??= doubt;
     this.#files.set(path, file);
     return file;
@@ -448,10 +553,16 @@ export class FollowedFolder {
   }
 }
 
-/** `getData` returns what was written at the position. */
-function write(file: FollowedFile, call: TracedCall, getData: (position: number) => Buffer): void {
+interface WriteOptions {
+  /** Those that the call may have used. */
+  readonly descriptors: readonly Descriptor[];
+  /** Returns what was written at the position. */
+  readonly getData: (position: number) => Buffer;
+}
+
+function write(file: FollowedFile, call: TracedCall, { descriptors, getData }: WriteOptions): void {
   const { name, args, result, endedAt } = call;
-  const descriptor = file.descriptors.get(Number.parseInt(args[0]!, 10));
+  const descriptor = descriptors.at(-1);
   if (descriptor === undefined) return distrust(file);
 
   // The offset -1 stands for the position of the descriptor.
@@ -463,21 +574,29 @@ function write(file: FollowedFile, call: TracedCall, getData: (position: number)
   const position = descriptor.appends || flags.includes("RWF_APPEND") ? file.size : start;
 
   const data = getData(position);
-  file.write(position, data, endedAt);
+  file.write(position, data, call);
   if (offset === -1) descriptor.position = position + data.length;
-  if (result !== null && syncsItself(call, descriptor)) file.sync(endedAt);
+  if (result === null || !syncsItself(call, descriptors)) return;
+
+  file.confirmSync(descriptors, endedAt);
+  file.syncWrite({ position, length: data.length });
 }
 
-const syncsItself = ({ name, args }: TracedCall, descriptor: Descriptor | undefined): boolean =>
-  descriptor?.syncs === true || (name === "pwritev2" && /RWF_D?SYNC/.test(args.at(-1)!));
+const syncsItself = ({ name, args }: TracedCall, descriptors: readonly Descriptor[]): boolean =>
+  descriptors.some(({ syncs }) => syncs) ||
+  (name === "pwritev2" && /RWF_D?SYNC/.test(args.at(-1)!));
 
-/**
- * Two processes may have the same number for a file. Taking a plain write for a synced one only keeps
- * more data, so a number that has once synced its writes always does.
- */
-function addDescriptor(file: FollowedFile | undefined, fd: number, descriptor: Descriptor): void {
-  const hasSynced = file?.descriptors.get(fd)?.syncs === true;
-  file?.descriptors.set(fd, hasSynced ? { ...descriptor, syncs: true } : descriptor);
+/** The first argument that is a number in octal, such as `0644` or `mode=0644`. */
+const readMode = (args: readonly string[]): number =>
+  Number.parseInt(/(?:,|mode=)(0[0-7]{2,})\b/.exec(args.join())?.[1] ?? "0", 8);
+
+/** The second time of `utimensat` is that of the modification. Without times, it is the present. */
+function readNewTime({ args, timeMs }: TracedCall): Partial<Attributes> {
+  const [, time] = args.join().matchAll(/UTIME_\w+|tv_sec=(-?\d+),tv_nsec=(\d+)/g);
+  if (time?.[0] === "UTIME_OMIT") return {};
+  return {
+    mtimeMs: time?.[1] === undefined ? timeMs : 1000 * Number(time[1]) + Number(time[2]) / 1e6,
+  };
 }
 
 function addMapping(file: FollowedFile | undefined, isWritable: boolean): void {

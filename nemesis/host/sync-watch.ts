@@ -12,12 +12,14 @@ import { formatCount } from "../../checker/base/text.js";
 import type { DamageResult, ProcessId } from "../system.js";
 import { poll } from "../timeout.js";
 import { CallTracer, RING_CALLS, STRACE_WAIT_MS, type SyncFault } from "./call-tracer.js";
-import { isBusy, isUntraced, listThreads } from "./faulty-disk.js";
+import { explainFailure, isBusy, isUntraced, listThreads } from "./faulty-disk.js";
 import { attempt } from "./file-boundary.js";
+import { findAll, listOwnFiles } from "./files.js";
 import {
   type DroppedWrites,
   FollowedFolder,
   listProgramFiles,
+  MAPPED,
   type ProgramFiles,
   READS,
   SYNCS,
@@ -49,6 +51,8 @@ export interface WatchedProgram {
   readonly processes: () => Promise<readonly ProcessId[]>;
   /** Does some work while no thread of the program runs. */
   readonly whileStopped: (work: () => Promise<void>) => Promise<void>;
+  /** A text that the keys of the test have, and so marks a file with data. Default: no file is known to have any. */
+  readonly keyPrefix?: string;
 }
 
 /** Each method must have ended before the next is called. */
@@ -88,7 +92,9 @@ export class SyncWatch {
       if (start !== null) await this.#copyFiles(start);
     }
 
-    if (!(await this.#attach(processes, fault).awaitRest(processes))) this.#giveUp(HAS_MISSED);
+    if (!(await this.#attach(processes, fault).awaitRest(processes))) {
+      this.#giveUp(this.#explainStrace(HAS_MISSED));
+    }
   }
 
   /** Follows the program from now on if it runs, and gives its syncs this fault. */
@@ -125,7 +131,24 @@ export class SyncWatch {
     if (followed === null) return keepAll(this.#obstacle);
 
     this.#giveUp("the node has not run since its last power failure");
-    return describeLoss(await followed.dropUnsynced(draw), draw !== undefined);
+    const dropped = await followed.dropUnsynced(draw);
+    return describeLoss(dropped, draw !== undefined, this.#findKeptData(dropped));
+  }
+
+  /**
+   * Finds the files that have kept all their changes, and have the data of the test or may have it. Many
+   * programs map a file only to share memory, which is harmless if their data is seen elsewhere.
+   */
+  #findKeptData({ unknown }: DroppedWrites): KeptData {
+    const { keyPrefix } = this.#program;
+    const hasKeys = (path: string): boolean =>
+      Boolean(keyPrefix) && attempt(() => findAll(path, keyPrefix!).length > 0, false);
+    const certain = unknown.filter(({ file }) => hasKeys(join(this.#folder, file)));
+    const isMapped = unknown.some(({ why }) => why === MAPPED);
+    return {
+      certain,
+      isPossible: certain.length > 0 || (isMapped && !listOwnFiles(this.#folder).some(hasKeys)),
+    };
   }
 
   /** Ends strace and removes the copy, so that all counts as synced. `why` follows "because". */
@@ -140,6 +163,12 @@ export class SyncWatch {
     this.#followed = null;
     this.#queue = null;
     this.#obstacle = why;
+  }
+
+  /** What strace itself says is the better reason, such as that it may not attach. */
+  #explainStrace(otherwise: string): string {
+    const { complaint } = this.#reader;
+    return complaint === null || this.#tracer?.isRunning ? otherwise : explainFailure(complaint);
   }
 
   #attach(processes: readonly ProcessId[], fault: SyncFault | null): CallTracer {
@@ -163,7 +192,7 @@ export class SyncWatch {
     const hasSeenAll = await this.#tracer.awaitEnd();
     this.#tracer = null;
     if (this.#followed === null) return;
-    if (!hasSeenAll || this.#reader.hasComplained) return this.#giveUp(HAS_MISSED);
+    if (!hasSeenAll || this.#reader.complaint !== null) return this.#giveUp(HAS_MISSED);
     this.#followed.endCalls(this.#reader.listUnfinished());
   }
 
@@ -176,7 +205,7 @@ export class SyncWatch {
     if ((await this.#program.processes()).length === 0) return;
 
     await tracer.detach();
-    if (!isAtRest || this.#reader.hasComplained) return this.#giveUp(HAS_MISSED);
+    if (!isAtRest || this.#reader.complaint !== null) return this.#giveUp(HAS_MISSED);
 
     // The syncs that were held go on, and nobody sees them end.
     const released = this.#reader
@@ -212,7 +241,7 @@ export class SyncWatch {
       if (!haveAllSettled() || isWriting) return null;
 
       this.#queue = [];
-      this.#reader.hasComplained = false;
+      this.#reader.complaint = null;
       return attempt(() => listProgramFiles(this.#folder, processes), null);
     };
     const start = await poll(STRACE_WAIT_MS, async () => {
@@ -222,7 +251,9 @@ export class SyncWatch {
 
     if (start !== null) return this.#copyFiles(start);
     const usesRing = processes.some(({ pid }) => hasRingThread(pid));
-    this.#giveUp(usesRing ? USES_RING : "kvtest could not begin to follow the syncs");
+    this.#giveUp(
+      usesRing ? USES_RING : this.#explainStrace("kvtest could not begin to follow the syncs"),
+    );
   }
 
   async #copyFiles(start: ProgramFiles): Promise<void> {
@@ -265,7 +296,17 @@ const NEVER_SYNCED_FOLDER = {
   why: "kvtest keeps its name, as ext4, XFS and Btrfs do",
 };
 
-function describeLoss(dropped: DroppedWrites, isTorn: boolean): PowerCut {
+/** The data of the test in files that a power failure has spared. */
+interface KeptData {
+  /** The files in which its keys were found. */
+  readonly certain: DroppedWrites["unknown"];
+  readonly isPossible: boolean;
+}
+
+const UNFOLLOWED =
+  "kvtest cannot tell what was synced; to test it, run kvtest as root on a machine with loop devices";
+
+function describeLoss(dropped: DroppedWrites, isTorn: boolean, kept: KeptData): PowerCut {
   const { changed, lost, names, unknown, hasUnsyncedFolder } = dropped;
   const isIdle = changed.length === 0 && names === 0;
   const parts = [
@@ -284,11 +325,14 @@ function describeLoss(dropped: DroppedWrites, isTorn: boolean): PowerCut {
 
   const unfollowed = unknown.map(({ file, why }) => ({
     what: `power failures for ${basename(file)} (${why})`,
-    why: "kvtest cannot tell what was synced",
+    why: UNFOLLOWED,
+    isOptIn: kept.isPossible || undefined,
+    preventsPass: (why === MAPPED && kept.certain.some((one) => one.file === file)) || undefined,
   }));
   return {
     description: `power failure: ${parts.join(", ")}`,
     isIdle,
+    hasKeptData: kept.isPossible,
     followed: changed,
     isPartial: unknown.length > 0,
     untested: [...unfollowed, ...(hasUnsyncedFolder ? [NEVER_SYNCED_FOLDER] : [])],

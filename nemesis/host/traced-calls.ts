@@ -6,7 +6,7 @@
 /** The longest write that strace prints in full. It reserves five times as much memory. */
 const WRITE_BYTES_MAX = 2 ** 26;
 
-export const TRACE_FORMAT = ["-f", "-qq", "-y", "-xx", "-s", String(WRITE_BYTES_MAX)];
+export const TRACE_FORMAT = ["-f", "-qq", "-y", "-ttt", "-xx", "-s", String(WRITE_BYTES_MAX)];
 
 export interface TracedCall {
   /** The number of the thread. It is empty while strace follows only one. */
@@ -21,19 +21,24 @@ export interface TracedCall {
   /** The numbers of the lines on which the call began and ended. */
   readonly beganAt: number;
   readonly endedAt: number;
+  /** When it began, in ms since 1970. */
+  readonly timeMs: number;
 }
+
+/** The first half of a call. */
+type BegunCall = Pick<TracedCall, "beganAt" | "timeMs"> & { readonly text: string };
 
 /** Joins the two halves in which strace prints a call if another thread comes between. */
 export class CallReader {
-  /** Whether strace has printed a message of its own, which may have displaced a call. */
-  hasComplained = false;
-  readonly #unfinished = new Map<string, { readonly text: string; readonly beganAt: number }>();
+  /** The last message that strace has printed of its own. It may have displaced a call. */
+  complaint: string | null = null;
+  readonly #unfinished = new Map<string, BegunCall>();
   #partialLine = "";
   #lines = 0;
 
   /** Prepares for another run of strace. The numbers of the lines go on. */
   beginAgain(): void {
-    this.hasComplained = false;
+    this.complaint = null;
     this.#unfinished.clear();
     this.#partialLine = "";
     this.#lines++;
@@ -57,23 +62,29 @@ export class CallReader {
   listUnfinished(): readonly TracedCall[] {
     const last = { ...splitThread(this.#partialLine), beganAt: this.#lines };
     const earlier = [...this.#unfinished].map(([thread, begun]) => ({ thread, ...begun }));
-    return [...earlier, last].flatMap(({ thread, text, beganAt }) =>
-      parseCall(text, { thread, beganAt, endedAt: Infinity }),
+    return [...earlier, last].flatMap(({ text, ...begun }) =>
+      parseCall(text, { ...begun, endedAt: Infinity }),
     );
   }
 
   #readLine(line: string): readonly TracedCall[] {
     const endedAt = ++this.#lines;
-    const { thread, text } = splitThread(line);
-    this.hasComplained ||= text.includes("strace: ");
+    const { thread, timeMs, text } = splitThread(line);
+    if (text.includes("strace: ")) this.complaint = text.slice(text.indexOf("strace: "));
 
     if (text.endsWith(UNFINISHED)) {
-      this.#unfinished.set(thread, { text: text.slice(0, -UNFINISHED.length), beganAt: endedAt });
+      this.#unfinished.set(thread, {
+        text: text.slice(0, -UNFINISHED.length),
+        beganAt: endedAt,
+        timeMs,
+      });
       return [];
     }
 
     const resumed = /^<\.\.\. \w+ resumed>/.exec(text)?.[0];
-    if (resumed === undefined) return parseCall(text, { thread, beganAt: endedAt, endedAt });
+    if (resumed === undefined) {
+      return parseCall(text, { thread, beganAt: endedAt, endedAt, timeMs });
+    }
 
     // The last thread that is left has no number any more.
     const owner = thread || ([...this.#unfinished.keys()].at(-1) ?? "");
@@ -82,7 +93,7 @@ export class CallReader {
     if (begun === undefined) return [];
 
     const whole = begun.text + text.slice(resumed.length);
-    return parseCall(whole, { thread, beganAt: begun.beganAt, endedAt });
+    return parseCall(whole, { thread, beganAt: begun.beganAt, endedAt, timeMs: begun.timeMs });
   }
 }
 
@@ -91,9 +102,11 @@ const UNFINISHED = " <unfinished ...>";
 /** strace says this, even in the middle of a line, if a thread is killed while its call is held. */
 const KILLED_WHILE_HELD = /strace: \w+: pid \d+ has delayed wait data set already$/;
 
-function splitThread(line: string): { readonly thread: string; readonly text: string } {
-  const [prefix = "", thread = ""] = /^\[pid +(\d+)\] /.exec(line) ?? [];
-  return { thread, text: line.slice(prefix.length) };
+function splitThread(
+  line: string,
+): Pick<TracedCall, "thread" | "timeMs"> & { readonly text: string } {
+  const [prefix = "", thread = "", seconds] = /^(?:\[pid +(\d+)\] )?(\d+\.\d+) /.exec(line) ?? [];
+  return { thread, timeMs: 1000 * Number(seconds), text: line.slice(prefix.length) };
 }
 
 /** strace aligns the results of short calls with fewer blanks than this. */
@@ -101,7 +114,7 @@ const PADDING_MAX = 64;
 
 function parseCall(
   text: string,
-  place: Pick<TracedCall, "thread" | "beganAt" | "endedAt">,
+  place: Pick<TracedCall, "thread" | "beganAt" | "endedAt" | "timeMs">,
 ): readonly TracedCall[] {
   const name = /^(\w+)\(/.exec(text)?.[1];
   // The arguments may be megabytes, so the search for the result begins at the end.

@@ -28,6 +28,47 @@ export type Edit =
 export const undoAll = (changes: readonly Change[]): readonly Edit[] =>
   changes.toReversed().flatMap(({ size, position, bytes }) => [{ size }, { position, bytes }]);
 
+/** Linux writes a file back in pages of at least this size. */
+const PAGE_BYTES = 4096;
+
+/**
+ * What is left of the changes once the pages of one write are on the disk, as after a write with O_DSYNC.
+ * That also saves the size of the file up to these pages, and any change of the size alone.
+ *
+ * @param size the size that the file has now
+ */
+export function omitSaved<One extends Change>(
+  changes: readonly One[],
+  saved: Pick<Change, "position" | "length">,
+  size: number,
+): One[] {
+  const from = Math.floor(saved.position / PAGE_BYTES) * PAGE_BYTES;
+  const to = Math.ceil((saved.position + saved.length) / PAGE_BYTES) * PAGE_BYTES;
+  const savedSize = Math.min(to, size);
+  const writes = changes.slice(changes.findLastIndex(({ length }) => length === 0) + 1);
+
+  return writes.flatMap((write) => {
+    const end = write.position + write.length;
+    const isUntouched = write.size >= savedSize && (end <= from || write.position >= to);
+    if (isUntouched) return write;
+
+    const sizeBefore = Math.max(write.size, savedSize);
+    const parts = [
+      { start: write.position, stop: Math.min(end, from) },
+      { start: Math.max(write.position, to), stop: end },
+    ];
+    return parts
+      .filter(({ start, stop }) => start < stop)
+      .map(({ start, stop }) => ({
+        ...write,
+        size: sizeBefore,
+        position: start,
+        length: stop - start,
+        bytes: restore(write, start, stop).bytes.subarray(0, Math.max(0, sizeBefore - start)),
+      }));
+  });
+}
+
 /** Some of the changes have reached the disk. `draw` returns numbers in [0, 1). */
 export function undoSome(changes: readonly Change[], draw: () => number): readonly Edit[] {
   // What was written before the file was last cut short may be gone from it anyway.
@@ -51,7 +92,11 @@ export function undoSome(changes: readonly Change[], draw: () => number): readon
 }
 
 /** Puts back what a write has replaced between two positions. Behind the earlier end, that is zeros. */
-export function restore(write: Change, from = 0, to = Infinity): Edit {
+export function restore(
+  write: Change,
+  from = 0,
+  to = Infinity,
+): Pick<Change, "position" | "bytes"> {
   const position = Math.max(from, write.position);
   const bytes = Buffer.alloc(Math.min(to, write.position + write.length) - position);
   write.bytes.subarray(position - write.position).copy(bytes);

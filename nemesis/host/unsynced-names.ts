@@ -7,14 +7,14 @@
 import * as fs from "node:fs";
 import { dirname } from "node:path";
 import { attempt } from "./file-boundary.js";
-import { type FollowedFile, refuseLinks } from "./followed-file.js";
+import { type Attributes, FollowedFile, refuseLinks, setTime } from "./followed-file.js";
 
 export interface NameChange {
   /** The name that has gone, and the one that has come. A rename has both. */
   readonly from?: string;
   readonly to?: string;
-  /** What no longer has a name because of it. */
-  readonly removed?: FollowedFile | "folder";
+  /** What no longer has a name because of it: a file, or the attributes of a folder. */
+  readonly removed?: FollowedFile | Attributes;
   /** The line of the trace on which the change ended. */
   readonly endedAt: number;
 }
@@ -68,7 +68,7 @@ export class UnsyncedNames {
   undo(kept = 0): void {
     // A folder that has a socket, say, stays.
     for (const change of this.#changes.splice(kept).toReversed()) {
-      attempt(() => undoChange(change), undefined);
+      attempt(() => keepFolderTimes(change, undoChange), undefined);
     }
   }
 
@@ -82,7 +82,7 @@ export class UnsyncedNames {
     for (const change of this.#changes.toReversed()) {
       if (isWanted(change) || listPaths(change).some(isNeeded)) {
         for (const path of listPaths(change)) savedPaths.add(path);
-        if (change.removed !== "folder") change.removed?.remove();
+        if (change.removed instanceof FollowedFile) change.removed.remove();
       } else {
         left.push(change);
       }
@@ -91,10 +91,16 @@ export class UnsyncedNames {
   }
 }
 
-function undoChange(change: NameChange): void {
-  const { from, to, removed } = change;
+/** A folder must not look as if it was changed while the power was off. */
+function keepFolderTimes(change: NameChange, undo: (change: NameChange) => void): void {
   for (const path of listPaths(change)) refuseLinks(path);
+  const folders = listPaths(change).map((path) => dirname(path));
+  const times = folders.map((folder) => fs.statSync(folder).mtimeMs);
+  undo(change);
+  for (const [i, folder] of folders.entries()) setTime(folder, times[i]!);
+}
 
+function undoChange({ from, to, removed }: NameChange): void {
   if (to !== undefined && from !== undefined) fs.renameSync(to, from);
   else if (to !== undefined && fs.lstatSync(to).isDirectory()) fs.rmdirSync(to);
   else if (to !== undefined) fs.rmSync(to);
@@ -103,8 +109,13 @@ function undoChange(change: NameChange): void {
   // An overlay leaves a device in the place of what was removed.
   const path = to ?? from!;
   fs.rmSync(path, { force: true });
-  if (removed === "folder") fs.mkdirSync(path, { mode: 0o700 });
-  else removed.restoreAt(path);
+  if (removed instanceof FollowedFile) {
+    removed.restoreAt(path);
+  } else {
+    fs.mkdirSync(path);
+    fs.chmodSync(path, removed.mode);
+    setTime(path, removed.mtimeMs);
+  }
 
   const { uid, gid } = fs.statSync(dirname(path));
   fs.lchownSync(path, uid, gid);

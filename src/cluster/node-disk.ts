@@ -26,6 +26,8 @@ interface NodeDiskOptions extends Pick<NodeHardwareOptions, "processes" | "unmou
   readonly mayLosePower: boolean;
   /** As in `FaultNeeds`. */
   readonly followsSyncs: boolean;
+  /** The prefix of the keys of the test, if it is known. */
+  readonly keyPrefix?: string;
 }
 
 /** A sync that is held for a torn write must outlast a kill on a busy machine. */
@@ -67,6 +69,7 @@ export class NodeDisk {
     this.#faultyDisk = createFaultyDisk(folder, processes, (path) => locateInRoot(folder, path));
     this.#watch = new SyncWatch(folder, {
       processes,
+      keyPrefix: options.keyPrefix,
       whileStopped: (work) => this.#whileStopped(work),
     });
   }

@@ -10,6 +10,7 @@ import type { NextStep } from "./advice.js";
 const OF_CHECKER = new Map<CheckerName, NextStep>([
   ["tested", "the-run-tested-too-little"],
   ["completed", "the-run-did-not-finish"],
+  ["assertions", "an-assertion-could-not-be-read"],
   ["recovered", "the-machine-was-too-busy"],
   ["service", "the-machine-was-too-busy"],
   ["converges", "the-replicas-could-not-be-compared"],
@@ -46,7 +47,8 @@ function chooseStep(verdict: CheckResult): NextStep | undefined {
     return "a-fault-had-no-effect";
   }
 
-  const { interrupted, hasMissedAim } = findDetails([verdict], "completed") ?? {};
+  const { interrupted, hasMissedAim, hasMissedData } = findDetails([verdict], "completed") ?? {};
+  if (hasMissedData === true) return "a-fault-had-no-effect";
   if (hasMissedAim === true) return "a-situation-was-not-reached";
   return interrupted === true ? "the-run-was-interrupted" : OF_CHECKER.get(verdict.checker);
 }

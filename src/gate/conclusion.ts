@@ -155,7 +155,11 @@ function joinSearch(
       Object.entries(summary?.outline.failedReplies ?? {}),
     );
     const replies = { ...Object.fromEntries(failed), ...joined.outline.replies };
-    return leaveUnknown({ ...joined, outline: { ...joined.outline, replies } }, missing);
+    const unknown = leaveUnknown({ ...joined, outline: { ...joined.outline, replies } }, missing);
+    // What the faults could not reach says why they had no effect.
+    const isIdle = verdict.missing?.nextStep === "a-fault-had-no-effect";
+    const untested = isIdle ? joined.outline.untested : [];
+    return { ...unknown, outline: { ...unknown.outline, untested } };
   }
 
   const ofService = scope.shares.some(({ mix }) => mix === "partial")

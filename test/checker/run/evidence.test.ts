@@ -195,6 +195,12 @@ test("a pass names what a fault could not reach", () => {
   );
 });
 
+test("a power failure that has spared the file with the data is no pass", () => {
+  const untested = [{ what: "power failures for log (mmap)", why: "use root", preventsPass: true }];
+  const heal = [{ ...COMPLETE.heal[0], value: { effective: true, untested } }];
+  expect(expectStatus("unknown", judge({ heal }))).toContain("that file has the data: use root");
+});
+
 test("a pass names the nodes that served, and what they served", () => {
   expect(expectStatus("valid", judge({}))).toMatchInlineSnapshot(
     `"all 6 operations on 1 key are linearizable. Served by: n1 (reads and writes); n2 (reads). Read back: the last write to each of 1 key, of 1 acknowledged write in all."`,

@@ -53,7 +53,7 @@ async function cutPowerAfter(
     (await readProcesses([program.pid!])).filter((one) => !hasEnded(one)),
   );
   const whileStopped = (work: () => Promise<void>) => pause().then(work).then(resume);
-  const watch = new SyncWatch(cwd, { processes, whileStopped });
+  const watch = new SyncWatch(cwd, { processes, whileStopped, keyPrefix: "key" });
   try {
     for (const { fault } of pieces) {
       await watch.follow(fault);
@@ -220,6 +220,17 @@ test.each([
     expect(untested).toMatchObject([{ what: `power failures for log (${why})` }]);
   },
 );
+
+const writeFile = (text: string): string => `open("other", "wb", 0).write(b"${text}")`;
+
+test.each([
+  ["has the keys", "key", "key", true, true],
+  ["may have them in another form", "new", "log", true, undefined],
+  ["only shares memory", "new", "key", false, undefined],
+])("a power failure knows if a mapped file %s", async (_, mapped, other, hasKeptData, prevents) => {
+  const cut = await cutPowerAfter(`${MAP}; ${writeFile(other)}`, `m.write(b"${mapped}")`);
+  expect([cut.hasKeptData, cut.untested?.[0]?.preventsPass]).toEqual([hasKeptData, prevents]);
+});
 
 // Containers often forbid io_uring.
 test.runIf(hasRings)(
