@@ -10,6 +10,11 @@ import type { ParseResult } from "./test-spec.js";
  */
 export class UsageError extends Error {
   readonly problems: readonly string[];
+  /**
+   * Set if only the replies of a store speak against the input: what was seen, without the blame. It is all
+   * that remains once the same input has worked on another cluster.
+   */
+  observation?: string;
 
   constructor(what: string, problems: readonly string[]) {
     super([what, ...problems.map((problem) => `  ${problem}`)].join("\n"));

@@ -1333,3 +1333,52 @@ test("the requests for lists allow no transaction of several steps", async () =>
     "allow only workload.max-txn-length=1",
   );
 });
+
+/** A leader that is in an election for two requests, from the first read of a missing key. */
+function electOnce(reply: Reply): Follower {
+  let left: number | null = null;
+  return (data, request) => {
+    if (readsMissingKey(request)) left ??= 2;
+    return left !== null && left-- > 0 ? reply : answer(data, request);
+  };
+}
+
+const readsMissingKey = ({ path }: Request): boolean => path.endsWith("u");
+
+test.each<[string, Reply]>([
+  ["a redirect for a missing key", [307, { error: "not the leader" }]],
+  ["a refusal of a missing key", [409, { error: "wait" }]],
+  ["a success that names no leader", [200, { error: "not the leader" }]],
+])("%s during an election is no property of the store", async (_, reply) => {
+  const { status, warnings } = await runStore({ leader: electOnce(reply) });
+  expect(status).toBe("valid");
+  expect(warnings).toContain("a second try did not get this reply again");
+  expect(warnings).not.toMatch(/absent|missing/);
+});
+
+test("a reply that a second try gets again is a mistake of the definition", async () => {
+  const leader: Follower = (data, request) =>
+    readsMissingKey(request) ? [409, { error: "wait" }] : answer(data, request);
+  await expectRefusal({ leader }, "does not count as absent");
+});
+
+test.each(["/cas/", "842017"])(
+  "a leader that loses office at the first request with %s is no mistake of the definition",
+  async (mark) => {
+    let leader = "n1";
+    const actAs =
+      (node: string): Follower =>
+      (data, request) => {
+        if ((request.path + request.body).includes(mark)) leader = "n2";
+        return node === leader ? answer(data, request) : refusesWrites(data, request);
+      };
+    const { status, warnings } = await runStore({
+      http: { cas },
+      more: { writeNodes: "leader" },
+      leader: actAs("n1"),
+      follower: actAs("n2"),
+    });
+    expect(status).toBe("valid");
+    expect(warnings).toContain("a second try did not get this reply again");
+  },
+);

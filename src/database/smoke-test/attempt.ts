@@ -7,6 +7,7 @@ import { isArray, type Json } from "../../../checker/base/json.js";
 import type { MicroOp } from "../../../checker/base/micro-op.js";
 import { DefiniteError } from "../definition.js";
 import { lacksValue } from "../templates/replies.js";
+import { REDIRECTS } from "../templates/http-connection.js";
 import {
   FOLLOWER,
   isOk,
@@ -87,6 +88,12 @@ export function isNotItsJob(attempt: SentRequest): boolean {
   const isDefinite = error instanceof DefiniteError && error.error !== "unreachable";
   return isDefinite || isRefused(attempt) || FOLLOWER.test(reply?.text ?? "");
 }
+
+/** Whether a failure only says that another node must be asked, and so says nothing about the key. */
+export const pointsElsewhere = ({ value, reply }: SentRequest): boolean =>
+  value === undefined &&
+  reply !== null &&
+  (REDIRECTS.includes(reply.status) || FOLLOWER.test(reply.text));
 
 /** Whether the reply would count as a success if the definition had no rules for it. */
 export const looksOk = ({ reply, of }: SentRequest): boolean =>

@@ -3,6 +3,7 @@
  * smoke test sends a few requests (probes) to find mistakes in the definition of the database.
  */
 
+import { isEqual } from "es-toolkit";
 import { errorMessage } from "../../../checker/base/text.js";
 import { quoteCause } from "../../../checker/run/exit-cause.js";
 import type { StartContext } from "../../core/database.js";
@@ -24,6 +25,8 @@ export interface SmokeTestResult {
   readonly survey: Survey;
   /** Null if the definition fits. */
   readonly mistake: Mistake | null;
+  /** What looked like a mistake at first. */
+  readonly doubted: readonly Mistake[];
 }
 
 /** The last lines of a node's log usually say why it has exited. */
@@ -37,14 +40,8 @@ export async function inspectCluster(
   cluster: ReachableCluster,
   options: SmokeTestOptions,
 ): Promise<SmokeTestResult> {
-  const survey = new Survey(cluster, options);
-  const stopWatching = cluster.watchExits?.((exit) => {
-    survey.exits.push(exit);
-    survey.endAfterCrash();
-  });
-  const mistake = await runProbes(survey).finally(stopWatching);
-
-  if (mistake === null || survey.hasFailed) return { survey, mistake: null };
+  const { survey, mistake, doubted } = await probeUntilConfirmed(cluster, options);
+  if (mistake === null || survey.hasFailed) return { survey, mistake: null, doubted };
 
   const [exit] = survey.exits;
   const evidence = [...(mistake.evidence ?? [])];
@@ -54,7 +51,42 @@ export async function inspectCluster(
   }
   const hint =
     mistake.correction === undefined ? cluster.explainFiles?.(evidence.join("\n")) : null;
-  return { survey, mistake: { ...mistake, evidence, hint } };
+  return { survey, mistake: { ...mistake, evidence, hint }, doubted };
+}
+
+/**
+ * A node that is in an election, or has just lost one, refuses what it would otherwise do. So a mistake
+ * that rests on a failed request counts only if the probes show it again. They begin by finding the
+ * nodes that accept writes now.
+ */
+async function probeUntilConfirmed(
+  cluster: ReachableCluster,
+  options: SmokeTestOptions,
+): Promise<SmokeTestResult> {
+  const surveys: Survey[] = [];
+  const stopWatching = cluster.watchExits?.((exit) => {
+    for (const survey of surveys) {
+      survey.exits.push(exit);
+      survey.endAfterCrash();
+    }
+  });
+
+  const probe = async (doubted: readonly Mistake[]): Promise<SmokeTestResult> => {
+    const survey = new Survey(cluster, { ...options, round: surveys.length });
+    surveys.push(survey);
+
+    let later: SmokeTestResult | undefined;
+    const mistake = await runProbes(survey, async (doubt) => {
+      if (doubted.some(({ field }) => isEqual(field, doubt.field))) return false;
+
+      // If the store no longer works at all, only this survey knows that it once did.
+      const again = await probe([...doubted, doubt]);
+      if (again.survey.hasWorked) later = again;
+      return later !== undefined;
+    });
+    return later ?? { survey, mistake, doubted };
+  };
+  return probe([]).finally(stopWatching);
 }
 
 /**
@@ -78,7 +110,7 @@ export async function checkDefinition(
   const findLogged = followFailures(context.dir);
   const options = { definition, cwd, keyPrefix, signal, observer, findLogged, ...edgeCaseOptions };
   try {
-    const { survey, mistake } = await inspectCluster(cluster, {
+    const { survey, mistake, doubted } = await inspectCluster(cluster, {
       ...options,
       endsAtHang: true,
       // Only other clusters can show that the store is to blame for a missed write, and not the definition.
@@ -90,7 +122,13 @@ export async function checkDefinition(
       throw Object.assign(error, { suspicion: findSuspicion(survey, mistake) });
     }
     // Without the prefix of its keys, a warning is the same for all clusters, and is printed once.
-    for (const { warning } of listWarnings(survey)) {
+    const warnings = listWarnings(survey);
+    const passed = doubted
+      .filter(({ field }) => !warnings.some(({ doubt }) => isEqual(doubt?.field, field)))
+      .map(({ evidence = [] }) => ({
+        warning: `smoke test: a second try did not get this reply again: ${evidence.join("; ")}`,
+      }));
+    for (const { warning } of [...passed, ...warnings]) {
       observer.warning(keyPrefix === "" ? warning : warning.replaceAll(keyPrefix, "…"));
     }
     if (survey.hang !== null) {

@@ -29,6 +29,7 @@ import {
   listNodes,
   locateValue,
   looksOk,
+  pointsElsewhere,
   type SentRequest,
   type SentRequests,
   shows,
@@ -59,6 +60,8 @@ interface Warning {
   readonly warning: string;
   /** A change that would let runs see more, although they are right without it. */
   readonly improvement?: Mistake;
+  /** Set if the run would take the reply for a property of the store, so that it must be seen twice. */
+  readonly doubt?: Mistake;
 }
 
 type Finding = Mistake | Warning | null;
@@ -139,7 +142,11 @@ const RULES: {
     }
     if (read === undefined || !hasSucceeded(request)) {
       const unlisted = read && shows(read) ? requireListed([request], survey) : null;
-      return unlisted ?? warn("a key could not be overwritten", request);
+      const problem = "a key could not be overwritten";
+      // The node may have lost an election since its first write.
+      const isPassing = isRefused(request) || pointsElsewhere(request);
+      const doubt = isPassing ? { ...blame(survey, request), problem } : undefined;
+      return unlisted ?? { ...warn(problem, request), doubt };
     }
     if (shows(read)) return null;
 
@@ -464,6 +471,9 @@ function checkAbsence(reads: SentRequests, survey: Survey): Finding {
   const isOtherKey = listValues(survey).some((value) => read.value === value);
   if (isOtherKey) return warn(notReported, read);
 
+  const doubt = { ...blame(survey, read, "absent"), problem: notReported };
+  if (pointsElsewhere(read)) return { ...warn(notReported, read), doubt };
+
   const problem = "the reply for a key that was never written does not count as absent";
   const reply = templates && read.reply;
   const { key } = read.of;
@@ -492,7 +502,7 @@ function checkAbsence(reads: SentRequests, survey: Survey): Finding {
     problem: notReported,
     correction,
   };
-  return { ...warn(notReported, read), improvement };
+  return { ...warn(notReported, read), improvement, doubt };
 }
 
 /** Warns if the reply that counts as absent could also mean a failure. */

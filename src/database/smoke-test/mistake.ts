@@ -36,5 +36,6 @@ export class DefinitionError extends UsageError {
       ...evidence.map((line) => `  ${line}`),
       ...fixes.map((fix, i) => `${i === 0 ? "to fix it" : "or"}: ${fix}`),
     ]);
+    this.observation = [`in its smoke test, ${problem}`, ...evidence].join("\n  ");
   }
 }

@@ -289,28 +289,46 @@ const PROBES: readonly Probe[] = [
 /**
  * Sends each probe that applies, and adds its result to the survey. Resolves with the first mistake
  * that the results show, or with null. A crash or a hang ends the probes. Rejects only at an interruption.
+ *
+ * @param askAgain gets a finding that a passing state of the store may explain, such as an election. If
+ * it resolves with true, another survey has taken the place of this one.
  */
-export async function runProbes(survey: Survey): Promise<Mistake | null> {
+export async function runProbes(
+  survey: Survey,
+  askAgain: (doubt: Mistake) => Promise<boolean>,
+): Promise<Mistake | null> {
   const sender = new Sender(survey);
-  let mistake = survey.templates && findTemplateMistake(survey.templates);
+  const ofTemplates = survey.templates && findTemplateMistake(survey.templates);
+  if (ofTemplates !== null) return ofTemplates;
+
   try {
     for (const { name, applies, send } of PROBES) {
-      if (mistake !== null || !applies(survey)) continue;
+      if (!applies(survey)) continue;
       // The probe of edge cases finds out by itself which of them has stopped the store.
       const isWatched = survey.options.endsAtHang === true && name !== "edgeCases";
       const stopWatching = isWatched ? watchForHang(sender, survey) : undefined;
       const result = await send(sender, survey);
       await stopWatching?.();
       Object.assign(survey.results, { [name]: result });
-      mistake = diagnose(name, result, survey).find((finding) => "problem" in finding) ?? null;
+
+      const findings = diagnose(name, result, survey);
+      const mistake = findings.find((finding) => "problem" in finding);
+      const doubt =
+        mistake ?? findings.filter((one) => "warning" in one).find((one) => one.doubt)?.doubt;
+      if (doubt && restsOnFailure(doubt, survey) && (await askAgain(doubt))) return null;
+      if (mistake !== undefined) return mistake;
     }
-    return mistake;
+    return null;
   } catch (error) {
     if (error instanceof UnusableTemplate) return error.cause;
     if (survey.hasFailed && !survey.options.signal.aborted) return null;
     throw error;
   }
 }
+
+/** A missed write and an exit are evidence against the store, which no second try may replace. */
+const restsOnFailure = ({ evidence = [], missed }: Mistake, { failures, exits }: Survey): boolean =>
+  missed === undefined && exits.length === 0 && evidence.some((line) => failures.has(line));
 
 /**
  * A request without a reply may be wrong, or go to a node that never answers it. So the first write and

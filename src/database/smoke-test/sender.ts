@@ -18,7 +18,7 @@ import {
 } from "../definition.js";
 import { findEndpoint, listEndpoints } from "../reachable-cluster.js";
 import { NO_SIBLINGS, UnreadSiblings } from "../templates/siblings.js";
-import { parseReply, TemplateError } from "../templates/template.js";
+import { FOLLOWER, parseReply, TemplateError } from "../templates/template.js";
 import { TLS_ADVICE, TLS_MISTAKE } from "../tls.js";
 import { isAbsent, type Request, type SentRequest, type SentRequests, shows } from "./attempt.js";
 import type { Mistake } from "./mistake.js";
@@ -143,6 +143,8 @@ export class Sender {
     const { node: lastNode = node, headerNames = [] } = last ?? {};
     const attempt = { ...request, value, error, reply, headerNames, lastNode, lines };
     if (shows(attempt)) survey.workedAtMs ??= survey.cluster.time.nowMs();
+    const hasFailed = value === undefined || FOLLOWER.test(reply?.text ?? "");
+    if (hasFailed && survey.hasWorked) survey.failures.add(lines.at(-1)!);
     survey.endAfterCrash();
     // Once the requests have worked, an error that has a correction is only a failed operation. A
     // large value can cause such an error.

@@ -134,6 +134,8 @@ export interface SmokeTestOptions {
   readonly onMissedWrite?: (leftMs: number) => void;
   /** If true, the probes end once the store has stopped answering, because a run will judge that. */
   readonly endsAtHang?: boolean;
+  /** How many smoke tests this cluster has had before. Each has its own keys. Default: none. */
+  readonly round?: number;
 }
 
 /**
@@ -158,6 +160,8 @@ export class Survey {
   workedAtMs: number | null = null;
   /** A request of a kind that has worked, and that no node answers any more. */
   hang: SentRequest | null = null;
+  /** The last line of each request that has failed since then, or was sent to another node. */
+  readonly failures = new Set<string>();
   /** Called for each request that has had no reply for the grace period. */
   onSlowRequest: (() => void) | null = null;
   /** Aborted when the smoke test is interrupted, or the store has failed. It ends all requests. */
@@ -191,7 +195,7 @@ export class Survey {
     this.clientNodes = typeof clientNodes === "object" ? clientNodes : this.nodes;
     this.waitMs = readyWithin ? toMilliseconds(readyWithin) : WAIT_MS;
     this.replicationMs = Math.max(this.waitMs, options.allowedLagMs ?? 0);
-    this.keyPrefix = `${options.keyPrefix}${PROBE_PREFIX}P`;
+    this.keyPrefix = `${options.keyPrefix}${PROBE_PREFIX}P${"r".repeat(options.round ?? 0)}`;
   }
 
   get hasWorked(): boolean {
