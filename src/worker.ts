@@ -111,7 +111,9 @@ function describeFailure(error: unknown): JobOutcome {
   const message = errorMessage(error);
   const shown = { message, suspicion: readSuspicion(error) };
   if (error instanceof NodeStartError) return { kind: "start", ...shown };
-  if (error instanceof UsageError) return { kind: "usage", ...shown, problems: error.problems };
+  if (error instanceof UsageError) {
+    return { kind: "usage", ...shown, problems: error.problems, observation: error.observation };
+  }
   if (isUsageError(error)) return { kind: "usage", message };
   return { kind: "defect", message, stack: error instanceof Error ? error.stack : undefined };
 }

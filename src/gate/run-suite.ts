@@ -102,6 +102,7 @@ export async function runSelectedSuite(
           ...controls,
           selected,
           runner,
+          results,
           dir,
           append,
           formatCommand,

@@ -16,7 +16,7 @@ import { CLUSTERS_DIR } from "../directory/files.js";
 import type { RunControls } from "../harness/run-controls.js";
 import { describeRunError } from "../harness/worker.js";
 import { addSlowWalks } from "../plan/repeat-walk.js";
-import { blamesDefinition, isAbandonedWait } from "../record/cluster.js";
+import { isAbandonedWait } from "../record/cluster.js";
 import { addTraits, hasOnlyKnown } from "../record/known.js";
 import {
   keepSettled,
@@ -37,6 +37,7 @@ import { joinShares } from "../search/shares.js";
 import { limitJobs, type Runner } from "../search/workers.js";
 import {
   addUntried,
+  canConclude,
   concludeSearch,
   describeScope,
   judgeScope,
@@ -68,6 +69,8 @@ export interface TestControls extends Pick<SearchOptions, "out" | "failFast" | "
 interface TestContext extends TestControls {
   readonly selected: SelectedSuite;
   readonly runner: Runner;
+  /** The results of the tests before this one. */
+  readonly results: readonly TestResult[];
   /** The folder of the suite in `out`, which gets those of all its runs. */
   readonly dir: string;
   /** What an earlier process has recorded, if it has begun this test. */
@@ -151,12 +154,19 @@ async function runAttempt(selected: AttemptPlan, context: TestContext): Promise<
       tookMs: took(),
     };
   } catch (error) {
-    // A mistake of the user, such as a definition that does not fit its store, ends the suite.
-    if (error instanceof UsageError) throw error;
+    // A mistake of the user, such as a definition that does not fit its store, ends the suite,
+    // unless that would discard its results.
+    const { results } = context;
+    if (error instanceof UsageError && results.length === 0 && selected.attempt === 1) throw error;
+
+    const hasWorked = results.some(
+      ({ index, attempts }) => index === selected.index && attempts.some(({ dir }) => dir !== null),
+    );
+    const seen = error instanceof UsageError && hasWorked ? (error.observation ?? error) : error;
 
     // Another error, such as a database that did not start, refutes no expectation, but no policy
     // accepts it either. The remaining tests still run.
-    const because = `the run failed: ${describeRunError(error)}`;
+    const because = `the run failed: ${describeRunError(seen)}`;
     return { ...describeFailedAttempt(because, command), seed, tookMs: took() };
   }
 }
@@ -245,9 +255,8 @@ async function search(
 
   const searched = records.filter((record) => !isOfReruns(record));
   const verdict = judgeScope(scope, searched);
-  const isToBlame =
-    verdict.deciding.some(blamesDefinition) || listTrialRecords(records).length === 0;
-  if (mistake !== null && verdict.status === "unknown" && isToBlame) throw mistake;
+  const hasResults = listTrialRecords(records).length > 0 && canConclude(scope, records);
+  if (mistake !== null && verdict.status === "unknown" && !hasResults) throw mistake;
   const conclusion = concludeSearch(scope, records, defects.listBaselines(records));
   return makesReruns ? addUntried(conclusion, scope, searched) : conclusion;
 }

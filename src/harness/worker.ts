@@ -64,6 +64,7 @@ export type JobOutcome =
       readonly kind: "usage" | "start" | "defect";
       readonly message: string;
       readonly problems?: readonly string[];
+      readonly observation?: string;
       readonly stack?: string;
       readonly suspicion?: Suspicion;
     };
@@ -163,10 +164,10 @@ export class TestWorker {
 function readOutcome(outcome: JobOutcome): FinishedRun {
   if (outcome.kind === "done") return outcome.result;
 
-  const { kind, message, problems = [], stack, suspicion } = outcome;
+  const { kind, message, problems = [], observation, stack, suspicion } = outcome;
   if (kind === "defect") throw Object.assign(new Error(message), { stack });
   if (kind === "start") throw Object.assign(new NodeStartError(message), { suspicion });
-  throw Object.assign(new UsageError(message, []), { problems, suspicion });
+  throw Object.assign(new UsageError(message, []), { problems, observation, suspicion });
 }
 
 export const HAS_FUNCTIONS = "the test has functions, which another process cannot receive";

@@ -223,14 +223,22 @@ export function judgeSearch(
     };
   }
   if (suspect?.record.summary !== undefined) return conclude("unknown", [suspect]);
-  if (suspect !== undefined && passed.length > 0) {
-    const because = `Other clusters have worked, but one has ended with this error: ${suspect.because}`;
+
+  // The error of one cluster must not take the place of what the others have shown.
+  const leaveOpen = (cluster: WeighedCluster): SearchVerdict => {
+    const { end, summary } = cluster.record;
+    const hasHistory = end.kind === "judged" || summary !== undefined;
+    if (hasHistory || passed.length === 0) return conclude("unknown", [cluster]);
+
+    const because = `Other clusters have worked, but one has ended with this error: ${cluster.because}`;
     return {
       ...conclude("unknown", []),
-      suspect: suspect.record,
+      suspect: cluster.record,
       missing: { because, nextStep: "one-cluster-did-not-work" },
     };
-  }
+  };
+  if (suspect !== undefined && passed.length > 0) return leaveOpen(suspect);
+
   const open = lacks.filter((lack) => waive(lack) === null);
   if (open.length === 0 && passed.length > 0) return conclude("valid", passed);
 
@@ -240,10 +248,10 @@ export function judgeSearch(
 
   // A cluster that has no verdict, or did not start, explains why the others fell short.
   const unrepeated = open.flatMap((lack) => (lack.kind === "verdict" ? lack.cluster : []));
-  if (unrepeated.length > 0) return conclude("unknown", unrepeated.slice(-1));
+  if (unrepeated.length > 0) return leaveOpen(unrepeated.at(-1)!);
   const undecided = selectClusters(weighed, "undecided", "suspect");
   const wasUntried = open.length === 0 || open.some(({ tries }) => tries === 0);
-  if (wasUntried && undecided.length > 0) return conclude("unknown", undecided.slice(-1));
+  if (wasUntried && undecided.length > 0) return leaveOpen(undecided.at(-1)!);
   const isUnfinished = wasUntried || undefined;
   return { ...conclude("unknown", []), missing: explainLacks(open), isUnfinished };
 }

@@ -87,7 +87,8 @@ export async function runSearch(options: SearchOptions): Promise<EndedSearch> {
     take: () => search.choose(null),
     run: (job, slot) => search.runCluster(job, slot),
   }).finally(() => clearInterval(ticks));
-  return { records: search.records, mistake: search.mistake };
+  const [mistake = null] = search.mistakes.values();
+  return { records: search.records, mistake };
 }
 
 /**
@@ -111,13 +112,15 @@ const AFTER_PROOF_MS = 3000;
 /** A cluster that has failed before its first trial, for which the store or the definition is to blame. */
 interface FailedStart {
   readonly cluster: Cluster;
-  readonly suspicion: Suspicion;
+  readonly suspicion?: Suspicion;
+  /** As in `UsageError`. */
+  readonly observation?: string;
 }
 
 class Search {
   readonly records: SearchRecord[];
-  /** The first error that says what the user has got wrong. */
-  mistake: UsageError | null = null;
+  /** The errors that say what the user has got wrong, by their clusters. */
+  readonly mistakes = new Map<Cluster, UsageError>();
   readonly #options: SearchOptions;
   readonly #beganMs: number;
   readonly #clusters = new Set<Cluster>();
@@ -290,13 +293,17 @@ class Search {
     const stopper = slot.signal.aborted ? "user" : readStopReason(cluster);
     this.#endCluster(cluster, outcome, nameClusterEnd(outcome, stopper));
     const suspicion = "error" in outcome ? readSuspicion(outcome.error) : undefined;
-    if (suspicion === undefined) return;
+    const observation = this.mistakes.get(cluster)?.observation;
+    if (suspicion === undefined && observation === undefined) return;
 
-    this.#failedStarts = [...this.#failedStarts, { cluster, suspicion }];
+    this.#failedStarts = [...this.#failedStarts, { cluster, suspicion, observation }];
     await this.#judgeFailedStarts();
   }
 
-  /** Once the same test has started on another cluster, a failed start is judged like any other run. */
+  /**
+   * Once the same test has started on another cluster, a failed start is judged like any other run, and
+   * the definition is no longer blamed for it.
+   */
   async #judgeFailedStarts(): Promise<void> {
     const [due, others] = partition(this.#failedStarts, ({ cluster }) =>
       this.#startedSubjects.has(cluster.first.subject),
@@ -304,17 +311,18 @@ class Search {
     this.#failedStarts = others;
 
     const observer = completeObserver(this.#options.observer);
-    for (const { cluster, suspicion } of due) {
+    for (const { cluster, suspicion, observation } of due) {
       const { dir } = cluster;
       const { judgeFailedStart } = await import("../check/judge-run.js");
-      const judged = dir === undefined ? null : await judgeFailedStart(dir, suspicion, observer);
-      if (dir === undefined || judged === null) continue;
-
-      this.#endCluster(
-        cluster,
-        { ...judged, dir, interrupted: false, warnings: [] },
-        { kind: "judged" },
-      );
+      const judged = dir && suspicion ? await judgeFailedStart(dir, suspicion, observer) : null;
+      if (observation !== undefined) this.mistakes.delete(cluster);
+      if (dir !== undefined && judged !== null) {
+        const run = { ...judged, dir, interrupted: false, warnings: [] };
+        this.#endCluster(cluster, run, { kind: "judged" });
+      } else if (observation !== undefined) {
+        const error = Object.assign(new Error(observation), { suspicion });
+        this.#endCluster(cluster, { error }, nameClusterEnd({ error }, undefined));
+      }
     }
   }
 
@@ -413,7 +421,9 @@ class Search {
       this.#endTrial(cluster, { effects: [], end: "cut", isLast: true });
     }
     if (end.kind !== "stopped" && cluster.withheld) this.#record(cluster.withheld);
-    if ("error" in outcome && outcome.error instanceof UsageError) this.mistake ??= outcome.error;
+    if ("error" in outcome && outcome.error instanceof UsageError) {
+      this.mistakes.set(cluster, outcome.error);
+    }
 
     const record: ClusterRecord = {
       kind: "cluster",

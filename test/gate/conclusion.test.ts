@@ -195,3 +195,15 @@ test("a cluster that crashed at its start is the reason why the others are no pa
     because: "Other clusters have worked, but one has ended with this error: n2 crashed",
   });
 });
+
+test("the error of one cluster does not discard the results of the others", () => {
+  const shares = [...SCOPE.shares, { name: "busy", subject: "1", share: 1, effects: [] }];
+  const end = { kind: "not-started", cause: "definition" } as const;
+  const failed = recordCluster(1, "unknown", { because: "n2 was late", end });
+
+  expect(conclude([...PASSED, failed], { ...SCOPE, shares })).toMatchObject({
+    status: "unknown",
+    because: "Other clusters have worked, but one has ended with this error: n2 was late",
+    dir: "0",
+  });
+});
