@@ -243,7 +243,9 @@ export class NodeFiles {
     };
     const complaints = output
       .split("\n")
-      .filter((line) => /no such file|ENOENT|refused/i.test(line));
+      .filter((line) => /no such file|ENOENT|refused/i.test(line))
+      // A program that puts its own path before its complaint has evidently been found.
+      .map((line) => line.replace(/^\s*\/\S+: (?=.+: )/, ""));
 
     // One node may have created a socket or a file that the others look for.
     const isMissed = (entry: Dirent): boolean =>
@@ -270,11 +272,19 @@ export class NodeFiles {
     if (socket !== undefined) {
       return `nodes cannot reach ${socket} or any other socket of this machine; start that server as a node with \`role: helper\`, and ${share(socket)}`;
     }
+    const boundaries = [...this.#launches.values()].flatMap(({ boundary }) => boundary ?? []);
+    // The last mount that has a path decides what a node sees there.
+    const isCovered = (path: string): boolean =>
+      boundaries.length === 0 ||
+      boundaries.some(
+        ({ mounts }) => mounts.findLast((mount) => isWithin(path, mount.path))?.kind === "empty",
+      );
     const hidden = named.find(
       (path) =>
         TEMPORARY.some((folder) => isWithin(dirname(path), folder)) &&
         !isWithin(path, dir) &&
         !isWithin(path, project) &&
+        isCovered(path) &&
         existsSync(path),
     );
     return hidden === undefined
