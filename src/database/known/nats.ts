@@ -80,7 +80,7 @@ export const nats = defineKnownDatabase("nats", {
       "step-down": { do: (node) => stepDown(node), needsPeers: true },
       // A stream chooses its members itself, so an operator can only change their number.
       rescale: {
-        do: (node, { nodes }) => setReplicas([node], nodes.length - 1),
+        do: (node, { nodes }) => scaleDown(node, nodes),
         undo: async (_, { nodes }) => {
           const done = await setReplicas(nodes, nodes.length);
           if (await isReplicated(nodes, reads === "direct")) return done;
@@ -158,7 +158,7 @@ async function withConnection<T>(
 
 interface StreamState {
   readonly leader?: string;
-  readonly replicas?: readonly { readonly current: boolean }[];
+  readonly replicas?: readonly { readonly name: string; readonly current: boolean }[];
 }
 
 async function readStreamState(connection: NatsConnection): Promise<StreamState> {
@@ -200,6 +200,23 @@ const setReplicas = (nodes: readonly NamedAddress[], count: number): Promise<str
     await streams.update(STREAM, { num_replicas: count });
     return `the bucket has ${count} replicas`;
   });
+
+/**
+ * Gives the bucket one replica less. NATS removes the one that lags most, whichever node is asked. A walk
+ * can spare only the node of its action, so no other one may lag. The report names the one that was removed.
+ */
+async function scaleDown(node: NamedAddress, nodes: readonly NamedAddress[]): Promise<string> {
+  const { leader, replicas = [] } = await withConnection([node], readStreamState);
+  const behind = replicas.find(({ name, current }) => name !== node.name && !current);
+  if (leader === undefined) throw new Error("the bucket has no leader");
+  if (behind !== undefined) throw new Error(`NATS would remove ${behind.name}, which lags`);
+
+  const done = await setReplicas([node], nodes.length - 1);
+  const after = await withConnection([node], readStreamState).catch((): StreamState => ({}));
+  const members = [after.leader, ...(after.replicas ?? []).map(({ name }) => name)];
+  const removed = nodes.filter(({ name }) => !members.includes(name));
+  return `${done}; NATS has removed ${removed.length === 1 ? removed[0]!.name : "one of its own choice"}`;
+}
 
 /** Removes the keys of a run, and the bucket too unless it has keys of another run. */
 async function removeKeys(connection: NatsConnection, prefix: string): Promise<void> {

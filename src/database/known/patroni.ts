@@ -4,6 +4,8 @@
  */
 
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
+import { fieldsOf } from "../../../checker/run/run-record.js";
 import { replaceFile } from "../../../nemesis/host/files.js";
 import { findProgram } from "../../cluster/installed-program.js";
 import type { LaunchCommand, NodeSpec } from "../../cluster/launch.js";
@@ -18,6 +20,7 @@ const API_PORT = 8008;
 const ETCD_PORT = 2379;
 const ETCD_PEER_PORT = 2380;
 const REQUEST_TIMEOUT_MS = 1_000;
+const POLL_MS = 100;
 /** A failover begins after `ttl` (20 s). */
 const LONG_PARTITION =
   '--workload list-append --faults "at 3s isolate leader for 27s" --time-limit 35';
@@ -63,8 +66,13 @@ export const patroni = defineKnownDatabase("patroni", {
     actions: {
       vacuum: (node) => vacuum(node, openPostgresSession),
       switchover: { do: switchOver, needsPeers: true },
+      // The replica has no data until the undo has succeeded, so no other one is emptied meanwhile.
       reinitialize: {
-        do: (node, { signal }) => callApi(node, "reinitialize", {}, signal),
+        do: reinitialize,
+        undo: async (node) => {
+          if (await isHealthy(node, "readiness")) return "it has its data";
+          throw new Error("it has not copied the data of the primary yet");
+        },
         needsPeers: true,
       },
     },
@@ -173,6 +181,20 @@ async function switchOver(
   if (leader === null) throw new Error("the cluster has no primary");
   if (leader === node.name) return null;
   return callApi(node, "switchover", { leader, candidate: node.name }, signal);
+}
+
+/** Patroni answers before it has begun, so this waits until the old server of the replica has ended. */
+async function reinitialize(node: NamedAddress, { signal }: ActionContext): Promise<string> {
+  const readStartTime = async (): Promise<unknown> => {
+    const response = await fetch(`http://${node.host}:${API_PORT}/patroni`, { signal });
+    return fieldsOf(JSON.parse(await response.text()))["postmaster_start_time"];
+  };
+  const before = await readStartTime();
+  const reply = await callApi(node, "reinitialize", {}, signal);
+  while (before !== undefined && (await readStartTime()) === before) {
+    await sleep(POLL_MS, null, { signal });
+  }
+  return reply;
 }
 
 async function callApi(
