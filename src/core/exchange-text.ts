@@ -1,14 +1,16 @@
 /** Formats requests and replies for people. */
 
 import type { Exchange, Reply } from "./client.js";
-import { hideSecrets } from "./secrets.js";
+import { cutOutsideSecrets, hideSecrets } from "./secrets.js";
 
 /** Texts are cut to this many characters, which fit an error message into a line or two. */
 const SHOWN_LENGTH = 300;
 
 /** The text as one line of at most this length, with its secrets hidden. */
 export function shorten(text: string, length = SHOWN_LENGTH): string {
-  const line = hideSecrets(text.slice(0, 2 * length).replaceAll(/[\s\p{Cc}]+/gu, " ")).trim();
+  const line = hideSecrets(cutOutsideSecrets(text, 2 * length))
+    .replaceAll(/[\s\p{Cc}]+/gu, " ")
+    .trim();
   return line.length > length ? `${line.slice(0, length)}...` : line;
 }
 

@@ -4,9 +4,13 @@
  * A value is secret by its origin: whoever reads a variable, a header or a request template passes
  * it to `addSecrets`. Foreign text, such as a log or a reply, is hidden where it enters.
  * Verdicts and pages are made from hidden text, and are never searched again: a variable may well
- * hold one of kvtest's own words.
+ * hold one of kvtest's own words. A foreign text is cut only after it was
+ * hidden, or by `cutOutsideSecrets`.
  */
 
+import { existsSync } from "node:fs";
+import { dirname } from "node:path";
+import { isPlain, LENGTH_MIN, SecretFinder, type SoughtValue } from "./find-secrets.js";
 import { quoteArgument } from "./quote-argument.js";
 
 /** The text that takes the place of a secret. */
@@ -34,8 +38,6 @@ const PATTERNS = [
     "gi",
   ),
 ];
-/** Values below this length are not hidden, because they would match ordinary text. */
-const LENGTH_MIN = 6;
 /**
  * Matches lists of paths, lists of addresses, and media types. These stay visible, because logs and
  * errors make no sense without them.
@@ -45,13 +47,15 @@ const PLACE =
 /** Plain words and numbers such as "linearizable" or 60000, which kvtest writes too. */
 const ORDINARY = /^(?:[a-z]{1,15}|[A-Z]{1,15}|[\d.]{1,10})$/;
 
-/**
- * A longer value is recognised by so many of its first characters, because patterns are limited.
- */
-const PATTERN_LENGTH_MAX = 2000;
+interface Secret {
+  /** Whether its name says that it is secret, and not only its origin. */
+  readonly isNamed: boolean;
+  /** Whether its parts are secret too. Those of a path, a URL or a list of options are not. */
+  readonly hasParts: boolean;
+}
 
-/** The secret values. Each is mapped to whether its name says so, and not only its origin. */
-const secrets = new Map<string, boolean>();
+/** The secret values. */
+const secrets = new Map<string, Secret>();
 /** The names that the user has declared to be secret. */
 const declared = new Set<string>();
 /** The values that are no secrets; see `showValues`. */
@@ -59,11 +63,14 @@ const shown = new Set<string>();
 /** Values that are suspect only because the environment has them, such as the name of a CI job. */
 const inherited = new Set<string>();
 /**
- * The patterns for the values above, which are made anew after each change. `named` matches the
- * values whose names mark them as secret. `given` also matches the other secrets that are neither
- * shown nor inherited, and `all` the inherited secrets too.
+ * "named" has the values whose names mark them as secret. "given" also has the other secrets that
+ * are neither shown nor inherited, and "all" the inherited secrets too.
  */
-let compiled: Readonly<Record<"all" | "given" | "named", RegExp>> | null = null;
+type Selection = "all" | "given" | "named";
+/** They are made when they are needed, and anew after each change of the values above. */
+const finders = new Map<Selection, SecretFinder>();
+/** The secrets of the process for which this one hides; see `addKnownSecrets`. */
+let adopted: readonly SoughtValue[] = [];
 
 export const isSecretName = (name: string): boolean =>
   SECRET_VARIABLE.test(name) || declared.has(name);
@@ -79,7 +86,7 @@ export function declareSecrets(names: readonly string[]): void {
  */
 export function showValues(values: readonly string[]): void {
   for (const value of values) shown.add(value);
-  compiled = null;
+  finders.clear();
 }
 
 /**
@@ -90,18 +97,27 @@ export function showValues(values: readonly string[]): void {
  */
 export function addSecrets(values: Named, which: "any" | "unusual" | "named" = "unusual"): void {
   const add = (value: string, isNamed: boolean): void => {
-    // Programs may print a secret as JSON, in a URL, or line by line.
+    const hasParts = !isLocation(value) && (isNamed || /^[\w+/=.~-]+$/.test(value));
+    // A short word or number cannot be told from the same one in another sense.
+    const isDistinct = (form: string): boolean =>
+      form.length >= LENGTH_MIN || (isNamed && form === value && !isPlain(form));
+
+    // Programs may print a secret as JSON, in a URL, in a form, or line by line.
     const forms = [
       value,
       JSON.stringify(value).slice(1, -1),
       escapeForUrl(value),
+      value.replaceAll(" ", "+"),
       ...value.split("\n"),
     ];
     for (const form of forms.map((untrimmed) => untrimmed.trim())) {
-      if (form.length >= LENGTH_MIN && !form.includes(HIDDEN)) {
-        secrets.set(form, isNamed || secrets.get(form) === true);
-        inherited.delete(form);
-      }
+      if (!isDistinct(form) || form.includes(HIDDEN)) continue;
+      const known = secrets.get(form);
+      secrets.set(form, {
+        isNamed: isNamed || known?.isNamed === true,
+        hasParts: hasParts || known?.hasParts === true,
+      });
+      inherited.delete(form);
     }
   };
 
@@ -122,7 +138,13 @@ export function addSecrets(values: Named, which: "any" | "unusual" | "named" = "
     if (isSecretName(name)) add(value, true);
     else if (isSuspect) add(value, false);
   }
-  compiled = null;
+  finders.clear();
+}
+
+/** Whether it is an address or a path. A token in Base64 may begin with a slash too. */
+function isLocation(value: string): boolean {
+  if (!value.startsWith("/")) return PLACE.test(value) || value.includes("://");
+  return dirname(value) !== "/" && existsSync(dirname(value));
 }
 
 const escapeForUrl = (text: string): string => encodeURIComponent(Buffer.from(text).toString());
@@ -131,43 +153,61 @@ addSecrets(process.env);
 for (const value of secrets.keys()) inherited.add(value);
 showValues(process.argv);
 
-function compile(): NonNullable<typeof compiled> {
-  const toPattern = (isWanted: (value: string, isNamed: boolean) => boolean): RegExp => {
-    const values = [...secrets].flatMap(([value, isNamed]) =>
-      isWanted(value, isNamed) ? [value] : [],
-    );
-    const escape = (value: string): string => {
-      const start = value.slice(0, PATTERN_LENGTH_MAX).replaceAll(/[^\w]/g, "\\$&");
-      return value.length > PATTERN_LENGTH_MAX ? `${start}[^\\s"']*` : start;
-    };
-
-    // The longest value comes first, because it may contain a shorter one. (?!) matches nothing.
-    const escaped = values.toSorted((a, b) => b.length - a.length).map(escape);
-    return new RegExp(["(?!)", ...escaped].join("|"), "g");
-  };
-
+function listSought(selection: Selection): readonly SoughtValue[] {
   const isShown = (value: string): boolean =>
     [...shown].some((shownValue) => shownValue.includes(value));
-  return {
-    all: toPattern((value, isNamed) => isNamed || !isShown(value)),
-    given: toPattern((value, isNamed) => isNamed || (!isShown(value) && !inherited.has(value))),
-    named: toPattern((_, isNamed) => isNamed),
-  };
+
+  const own = [...secrets].flatMap(([value, { isNamed, hasParts }]): readonly SoughtValue[] => {
+    const reach = hasParts ? "parts" : "encoded";
+    if (isNamed && value.length >= LENGTH_MIN) return [{ value, reach }];
+    if (isNamed) return shown.has(value) ? [] : [{ value, reach }];
+    if (selection === "named" || isShown(value)) return [];
+    if (!inherited.has(value)) return [{ value, reach }];
+    return selection === "all" ? [{ value, reach: "whole" }] : [];
+  });
+  return [...own, ...adopted];
+}
+
+function chooseFinder(selection: Selection): SecretFinder {
+  const finder = finders.get(selection) ?? new SecretFinder(listSought(selection));
+  finders.set(selection, finder);
+  return finder;
+}
+
+/**
+ * Hides the selected values, except where `stays` says otherwise. The text keeps its number of lines,
+ * because the times of a log are recorded by line.
+ */
+function hideSelected(
+  text: string,
+  selection: Selection,
+  stays: (found: string, at: number) => boolean = () => false,
+): string {
+  let result = "";
+  let end = 0;
+  for (const [from, to] of chooseFinder(selection).find(text)) {
+    const found = text.slice(from, to);
+    result += text.slice(end, from);
+    result += stays(found, from) ? found : found.replaceAll(/[^\r\n]+/g, HIDDEN);
+    end = to;
+  }
+  return result + text.slice(end);
 }
 
 /** What another process needs in order to hide the same: the values, and the names that were declared. */
 export interface KnownSecrets {
-  readonly values: readonly string[];
+  readonly values: readonly SoughtValue[];
   readonly names: readonly string[];
 }
 
 export const listKnownSecrets = (): KnownSecrets => ({
-  values: [...secrets.keys()].filter((value) => hideValues(value) !== value),
+  values: listSought("all"),
   names: [...declared],
 });
 
 export function addKnownSecrets({ values, names }: KnownSecrets): void {
-  for (const value of values) addSecrets({ secret: value }, "named");
+  adopted = values;
+  finders.clear();
   declareSecrets(names);
 }
 
@@ -175,15 +215,13 @@ export function addKnownSecrets({ values, names }: KnownSecrets): void {
 export const hidePrivateKeys = (text: string): string => text.replace(PRIVATE_KEY, `$1${HIDDEN}`);
 
 /** Hides the values that were added. */
-export const hideValues = (text: string): string =>
-  text.replace((compiled ??= compile()).all, HIDDEN);
+export const hideValues = (text: string): string => hideSelected(text, "all");
 
 /**
  * Hides the secrets in an error or a warning of kvtest, which may quote the user's own files. The
  * output of other programs in it must have been hidden already.
  */
-export const hideInMessage = (text: string): string =>
-  text.replace((compiled ??= compile()).given, HIDDEN);
+export const hideInMessage = (text: string): string => hideSelected(text, "given");
 
 /**
  * Like `hideInMessage`, for a message that is saved with the results. Such a message may quote a
@@ -191,7 +229,7 @@ export const hideInMessage = (text: string): string =>
  */
 export const hideInSavedMessage = (text: string): string => hideByPattern(hideInMessage(text));
 
-const hideNamed = (text: string): string => text.replace((compiled ??= compile()).named, HIDDEN);
+const hideNamed = (text: string): string => hideSelected(text, "named");
 
 const hideByPattern = (text: string): string =>
   [
@@ -202,16 +240,37 @@ const hideByPattern = (text: string): string =>
 /** Also hides the passwords of URLs, and what follows names such as PASSWORD= and --token. */
 export const hideSecrets = (text: string): string => hideByPattern(hideValues(text));
 
+/** A secret that begins before a cut is recognised within so many further characters. */
+const LOOKAHEAD = 2000;
+
+/**
+ * Cuts a text to about this length, so that `hideSecrets` still finds all secrets in what remains: one
+ * that the cut would divide is hidden here. The time does not depend on the length of the text.
+ */
+export function cutOutsideSecrets(text: string, length: number): string {
+  if (text.length <= length) return text;
+
+  const start = text.slice(0, length + LOOKAHEAD);
+  const logins = [...start.matchAll(CREDENTIALS)].map(
+    ({ 0: login, 1: user, index }) => [index + user!.length, index + login.length] as const,
+  );
+  const divided = [...chooseFinder("all").find(start), ...logins].filter(
+    ([from, to]) => from < length && length < to,
+  );
+  const end = Math.min(length, ...divided.map(([from]) => from));
+  return start.slice(0, end) + (divided.length > 0 ? HIDDEN : "");
+}
+
 /** Like `hideSecrets`, but wherever the text has one of these names, it stays whole. */
 export function hideAroundNames(text: string, names: readonly string[]): string {
-  const hide = (value: string, at: number): string => {
+  const isInName = (value: string, at: number): boolean => {
     const isPartOf = (name: string): boolean => {
       const from = text.lastIndexOf(name, at);
       return from >= 0 && at + value.length <= from + name.length;
     };
-    return names.some(isPartOf) ? value : HIDDEN;
+    return names.some(isPartOf);
   };
-  return hideByPattern(text.replace((compiled ??= compile()).all, hide));
+  return hideByPattern(hideSelected(text, "all", isInName));
 }
 
 /**
@@ -219,8 +278,7 @@ export function hideAroundNames(text: string, names: readonly string[]): string 
  * Secrets that are plain words stay, because they may be kvtest's own words.
  */
 export function hideAroundWords(text: string): string {
-  const hide = (value: string): string => (/^[a-z -]+$/.test(value) ? value : HIDDEN);
-  return hideByPattern(text.replace((compiled ??= compile()).given, hide));
+  return hideByPattern(hideSelected(text, "given", (found) => /^[a-z -]+$/.test(found)));
 }
 
 /**
@@ -235,7 +293,7 @@ export function hideInCommand(command: string): string {
     if (flag.startsWith("--") && isSecretName(flag) && !word.startsWith("-")) return HIDDEN;
 
     // A password may be the name of the database, or of kvtest itself.
-    const isProgram = word === "kvtest" && (flag === "" || flag === "npx");
+    const isProgram = word === "kvtest" && ["", "npx", "--no-install"].includes(flag);
     const known = isProgram || flag === "--db" ? word : hideNamed(word);
     return hideByPattern(
       flag === "--set"

@@ -12,6 +12,7 @@ import { REAL_TIME, type Time } from "../../nemesis/time.js";
 import { sleep } from "../../nemesis/timeout.js";
 import { labelCommand } from "../cluster/commands.js";
 import type { LaunchCommand } from "../cluster/launch.js";
+import { cutOutsideSecrets } from "../core/secrets.js";
 import { awaitConnected, CONNECT_TIMEOUT_MS, REFUSED_DELAY_MS } from "./adapter-client.js";
 import { DefiniteError, isDefiniteErrorName } from "./database-client.js";
 
@@ -281,7 +282,7 @@ export class RunningProgram {
     if (type !== "ok" && type !== "fail" && type !== "info") {
       // The true result may follow, and would be taken for that of the next request.
       return this.kill(
-        `invalid result of the client program: ${line.slice(0, 200)} (expected type ok, fail or info)`,
+        `invalid result of the client program: ${cutOutsideSecrets(line, 200)} (expected type ok, fail or info)`,
       );
     }
 

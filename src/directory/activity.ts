@@ -12,6 +12,7 @@ import { groupBy, once } from "es-toolkit";
 import { shortenFiller } from "../../checker/edge-cases.js";
 import { OMISSION } from "../cluster/log-limit.js";
 import type { Exchange } from "../core/client.js";
+import { cutOutsideSecrets } from "../core/secrets.js";
 import type { KeptLine } from "../core/test-cluster.js";
 import { LOG_INTERVAL_MS, type LogMark } from "../report/dated-logs.js";
 import { writeFileAtomically } from "./create-run.js";
@@ -199,7 +200,7 @@ const measureDatedPart = (content: Buffer): number =>
 function cutText(whole: string): string {
   const text = shortenFiller(whole);
   // The slice is copied, because a slice alone would keep the whole text in memory.
-  return text.length <= TEXT_LENGTH ? text : structuredClone(text.slice(0, TEXT_LENGTH));
+  return text.length <= TEXT_LENGTH ? text : structuredClone(cutOutsideSecrets(text, TEXT_LENGTH));
 }
 
 /** Divides a log into lines with their times. Empty lines are left out. */

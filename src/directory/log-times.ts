@@ -5,7 +5,7 @@ import { stripVTControlCharacters } from "node:util";
 import * as z from "zod";
 import { countWhile } from "../../checker/base/lists.js";
 import { FORMAT } from "../core/format.js";
-import { hideSecrets } from "../core/secrets.js";
+import { cutOutsideSecrets, hideSecrets } from "../core/secrets.js";
 import { truncate } from "../diagnosis/format.js";
 import type { DatedLog, LogMark } from "../report/dated-logs.js";
 import { writeFileAtomically } from "./create-run.js";
@@ -62,7 +62,9 @@ export function readDatedLogs(
     const isKept = chooseLines(all, centres, CHARACTERS_MAX / logs.length);
 
     // A run that was killed may not have hidden its secrets. A single search is much quicker than many.
-    const kept = all.map((line, i) => (isKept[i] === 1 ? line.slice(0, 2 * LINE_LENGTH_MAX) : ""));
+    const kept = all.map((line, i) =>
+      isKept[i] === 1 ? cutOutsideSecrets(line, 2 * LINE_LENGTH_MAX) : "",
+    );
     const hidden = hideSecrets(kept.join("\n")).split("\n");
     const texts = hidden.length === kept.length ? hidden : kept.map(hideSecrets);
     const lines = texts.map((text, i) =>

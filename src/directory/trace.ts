@@ -93,7 +93,7 @@ export function traceViolation(violation: Violation, source: TraceSource): Trace
 const STACK_LINES = { first: 3, last: 4 };
 
 function shortenText(text: string, names: RegExp): string {
-  const lines = text.split("\n");
+  const lines = hideSecrets(text).split("\n");
   const middle = lines.length - STACK_LINES.first - STACK_LINES.last;
   if (middle > 1) lines.splice(STACK_LINES.first, middle, `  … ${formatCount(middle, "line")}`);
   return lines.map((line) => shortenLine(line, names)).join("\n");

@@ -173,7 +173,7 @@ export async function buildOnMachine(
     const original = step.shell === null ? step.words.join(" ") : step.words.at(-1)!;
     const script = original.replace(INSTALLATION, "$1 true ");
     if (script.split(/&&|[;\n]/).every(changesNothing)) return null;
-    const shown = script.replace(/\s+/g, " ").trim();
+    const shown = hideSecrets(script).replace(/\s+/g, " ").trim();
     if (COMPILER.test(script)) say(`${file}, line ${step.line}: ${shown.slice(0, 100)}`);
 
     const machine = join(folder, "machine");
