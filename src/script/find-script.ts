@@ -28,6 +28,8 @@ export interface ScriptSearch {
   readonly onProgress: (text: string) => void;
 }
 
+const FILES_SHOWN = 5;
+
 export async function findScript(
   plan: ScriptPlan,
   { defect, history }: { readonly defect: IllustratedViolation; readonly history: History },
@@ -44,6 +46,13 @@ export async function findScript(
     const script = writeScript(plan, story);
     const { outcome, output } = await tryScript(script, plan.chosen, search);
     signal.throwIfAborted();
+    if (outcome === "harmful") {
+      return {
+        script: null,
+        why: "under a script, the nodes would change your own files",
+        output: output.slice(0, FILES_SHOWN),
+      };
+    }
     if (outcome === "failed") failure = output;
     else tried++;
     if (outcome !== "shown") continue;

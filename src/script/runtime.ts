@@ -46,6 +46,75 @@ const transmit = (node, line) => exchange(node, line, (text) => (text.includes("
 const transmit = (node, line) => exchange(node, line, (text) => ({ status: 200, text }));`,
 } as const;
 
+/** `copyProject(node)` makes the files of a node, and returns the folder in which it starts. */
+const COPY_PROJECT = String.raw`// Each node works on its own copy of this folder.
+const PROJECT = process.cwd();
+const isWithin = (file, folder) => (file + "/").startsWith(path.join(folder, "/"));
+const succeeds = (work) => { try { return work(), true; } catch { return false; } };
+const isThere = (file) => succeeds(() => fs.lstatSync(file));
+function canCopy(file) {
+  if (file === DIR || [".git", "runs"].includes(path.relative(PROJECT, file)) || !isThere(file)) return false;
+  const status = fs.lstatSync(file);
+  return status.isSymbolicLink() || ((status.isFile() || status.isDirectory()) && succeeds(() => fs.accessSync(file, fs.constants.R_OK)));
+}
+function copyTree(from, to) {
+  if (!canCopy(from)) return;
+  const status = fs.lstatSync(from);
+  fs.mkdirSync(status.isDirectory() ? to : path.dirname(to), { recursive: true });
+  if (status.isDirectory()) for (const name of fs.readdirSync(from)) copyTree(path.join(from, name), path.join(to, name));
+  else if (isThere(to)) return;
+  else if (status.isSymbolicLink()) fs.symlinkSync(fs.readlinkSync(from), to);
+  else fs.copyFileSync(from, to, fs.constants.COPYFILE_FICLONE);
+}
+function copyProject(node) {
+  const [copy, upper, scratch] = ["files", "changes", "overlay"].map((name) => path.join(DIR, node.name, name));
+  const locate = (file) => path.join(copy, file);
+  for (const folder of [locate(PROJECT), upper, scratch]) fs.mkdirSync(folder, { recursive: true });
+  const from = fs.realpathSync(node.from ?? ".");
+  const leftOut = (node.without ?? []).map((name) => path.join(from, name));
+
+  // An overlay is a copy that takes no time, so it can include the folder above.
+  const options = (folder) => "userxattr,lowerdir=" + folder + ",upperdir=" + upper + ",workdir=" + scratch;
+  const mount = (folder) => spawnSync("mount", ["-t", "overlay", "overlay", "-o", options(folder), locate(folder)]).status === 0;
+  const overlaid = process.env.${NETWORK.variable} && [path.dirname(PROJECT), PROJECT].find(mount);
+  if (overlaid) fs.chmodSync(path.join(scratch, "work"), 0o700);
+
+  const included = [];
+  function include(file) {
+    if (included.some((folder) => isWithin(file, folder))) return;
+    included.push(file);
+    if (!overlaid || !isWithin(file, overlaid)) copyTree(file, locate(file));
+    redirectLinks(file);
+  }
+  // A link must not lead out of the copy, except to a program or to what cannot be changed.
+  function redirectLinks(file) {
+    if (!canCopy(file) || leftOut.includes(file)) return;
+    if (fs.lstatSync(file).isDirectory()) {
+      for (const entry of fs.readdirSync(file, { withFileTypes: true })) if (!entry.isFile()) redirectLinks(path.join(file, entry.name));
+    }
+    if (!fs.lstatSync(file).isSymbolicLink()) return;
+    const status = fs.existsSync(file) && fs.statSync(file);
+    const target = status ? fs.realpathSync(file) : path.resolve(path.dirname(file), fs.readlinkSync(file));
+    const isData = status && (status.isDirectory() || (status.isFile() && !(status.mode & 0o111))) && succeeds(() => fs.accessSync(target, fs.constants.W_OK));
+    const isCopied = !status || isData || isWithin(target, PROJECT);
+    fs.unlinkSync(locate(file));
+    fs.symlinkSync(isCopied ? locate(target) : target, locate(file));
+    if (status && isCopied) include(target);
+  }
+  [PROJECT, from].forEach(include);
+
+  const remove = (file) => isThere(file) && isWithin(fs.realpathSync(path.dirname(file)), fs.realpathSync(copy)) && fs.rmSync(file, { recursive: true });
+  leftOut.map(locate).forEach(remove);
+  for (const folder of (node.shared ?? []).map((name) => path.resolve(name))) {
+    const common = path.join(DIR, "shared", folder);
+    if (!isThere(common) && fs.existsSync(folder)) copyTree(fs.realpathSync(folder), common);
+    for (const one of [common, path.dirname(locate(folder))]) fs.mkdirSync(one, { recursive: true });
+    remove(locate(folder));
+    fs.symlinkSync(common, locate(folder));
+  }
+  return locate(from);
+}`;
+
 export const RUNTIME = String.raw`// The nodes get a network of their own if Linux allows that, and end with this script.
 const unshare = ["-rnpf", "--kill-child", "--mount-proc", "sh", "-c", '${ADD_ADDRESSES} && "$@"', "sh"];
 if (!process.env.${NETWORK.variable} && spawnSync("unshare", [...unshare, "true"]).status === 0) {
@@ -59,8 +128,18 @@ process.on("exit", () => nodes.forEach((node) => signal(node, "SIGKILL")));
 for (const name of ["SIGINT", "SIGTERM"]) process.on(name, () => process.exit(2));
 process.on("uncaughtException", (error) => end(2, "Nothing was shown: " + error.message));
 let happened = [], hasBegun = false, ids = Date.now() % 1e12;
+// Secrets are hidden before a line is cut. A word that the cut would divide may be an encoded one, and is left out.
+function hide(text) {
+  const secrets = SECRETS.map((name) => process.env[name]).filter(Boolean).sort((a, b) => b.length - a.length);
+  const forms = secrets.flatMap((secret) => [secret, JSON.stringify(secret).slice(1, -1)]);
+  return forms.reduce((rest, form) => rest.replaceAll(form, "***"), text);
+}
+function shorten(text) {
+  const line = hide(text).replace(/\s+/g, " ");
+  return line.length <= 200 ? line : line.slice(0, 200).replace(/[\w%+/=.~-]*$/, "...");
+}
 function end(code, text) {
-  console.log([...happened, text, "The logs and the data are in " + DIR].join("\n"));
+  console.log(hide([...happened, text].join("\n")) + "\nThe logs and the data are in " + DIR);
   process.exit(code);
 }
 
@@ -72,16 +151,17 @@ async function until(condition, ms = 10_000) {
 const listens = (node) => new Promise((resolve) => {
   const socket = net.connect(node.port, node.host, () => (socket.destroy(), resolve(true))).on("error", () => resolve(false));
 });
+${COPY_PROJECT}
 function launch(node) {
   const { command, env, files = {} } = (node.child && node.restart) || node.start;
-  const cwd = path.join(DIR, node.name, "work");
   if (!node.child) {
-    for (const name of ["data", "work", ...(node.folders ?? [])]) fs.mkdirSync(path.join(DIR, node.name, name), { recursive: true });
-    for (const name of fs.readdirSync(node.from ?? ".")) if (!node.without?.includes(name)) fs.symlinkSync(path.resolve(node.from ?? ".", name), path.join(cwd, name));
+    for (const name of ["data", ...(node.folders ?? [])]) fs.mkdirSync(path.join(DIR, node.name, name), { recursive: true });
+    node.cwd = copyProject(node);
   }
+  const { cwd } = node;
   for (const [name, text] of Object.entries(files)) fs.writeFileSync(path.join(DIR, node.name, "data", name), text);
   const log = fs.openSync(path.join(DIR, node.name + ".log"), "a");
-  node.child = spawn(command[0], command.slice(1), { cwd, env: { ...process.env, HOME: cwd, ...env }, stdio: ["pipe", log, log], detached: true });
+  node.child = spawn(command[0], command.slice(1), { cwd, env: { ...process.env, HOME: cwd, PWD: cwd, ...env }, stdio: ["pipe", log, log], detached: true });
   node.isUp = true;
   node.exited = new Promise((resolve) => node.child.on("exit", resolve)).then(() => {
     const last = fs.readFileSync(path.join(DIR, node.name + ".log"), "utf8").split("\n").slice(-20).join("\n");
@@ -92,7 +172,7 @@ function launch(node) {
 async function setUp(node) {
   const step = (hasBegun && node.afterRestart) || node.afterStart;
   const run = ({ command, env }) => new Promise((resolve) => {
-    spawn(command[0], command.slice(1), { env: { ...process.env, ...env }, stdio: "ignore" }).on("exit", (code) => resolve(code === 0));
+    spawn(command[0], command.slice(1), { cwd: node.cwd, env: { ...process.env, HOME: node.cwd, PWD: node.cwd, ...env }, stdio: "ignore" }).on("exit", (code) => resolve(code === 0));
   });
   const ask = ({ url, ...request }) => fetch(url, request).then(({ ok }) => ok, () => false);
   if (step) await until(() => !node.isUp || (step.url ? ask(step) : run(step)), 60_000);
@@ -118,7 +198,7 @@ const base64 = (text) => Buffer.from(text).toString("base64");
 const ask = (node, request) => transmit(node, request).catch((error) => ({ status: 0, text: error.message }));
 async function send(node, request) {
   const reply = await ask(node, request);
-  happened.push((node.name + " " + JSON.stringify(request)).slice(0, 200), "  -> " + (reply.status + " " + reply.text.replace(/\s+/g, " ")).slice(0, 200));
+  happened.push(shorten(node.name + " " + JSON.stringify(request)), "  -> " + shorten(reply.status + " " + reply.text));
   return reply;
 }
 // The script learns from the healthy cluster how it says "done" and "no such key". Words with digits vary.

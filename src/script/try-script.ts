@@ -1,9 +1,11 @@
 /** Runs a script as a stranger would, but in a network and with files of its own. */
 
-import { mkdtempSync, writeFileSync } from "node:fs";
+import { existsSync, mkdtempSync, readdirSync, writeFileSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { delimiter, join } from "node:path";
+import { attempt, difference } from "es-toolkit";
 import { execa } from "execa";
+import { type FileBoundary, isWithin } from "../../nemesis/host/file-boundary.js";
 import { listUserOptions } from "../../nemesis/host/privileges.js";
 import { endWithParent } from "../../nemesis/host/run-program.js";
 import { wrapProgram } from "../../nemesis/host/sandbox.js";
@@ -15,8 +17,11 @@ import { ADD_ADDRESSES, NETWORK, SHOWN } from "./runtime.js";
 import type { Script } from "./write-script.js";
 
 export interface ScriptRun {
-  /** "failed": the script could not tell, for example because a node did not start. */
-  readonly outcome: "shown" | "not shown" | "failed";
+  /**
+   * "failed": the script could not tell, for example because a node did not start. "harmful": outside of
+   * this try, it would have changed files of the user. `output` then names them.
+   */
+  readonly outcome: "shown" | "not shown" | "failed" | "harmful";
   /** What it printed, without secrets. */
   readonly output: readonly string[];
 }
@@ -42,7 +47,8 @@ export async function tryScript(
       };
     }
 
-    const file = join(files.createDataDir("script"), "script.mjs");
+    const dataDir = files.createDataDir("script");
+    const file = join(dataDir, "script.mjs");
     writeFileSync(file, script.text);
     const words = [process.execPath, file, String(forMs / 1000)];
     const { boundary } = files.confine("script", { command: words[0]!, args: words.slice(1), cwd });
@@ -61,10 +67,14 @@ export async function tryScript(
       prefix: [...namespaces, "sh", "-c", `(${ADD_ADDRESSES}) && "$@"`, "sh"],
       env: {
         ...script.secrets,
+        TMPDIR: dataDir,
         [NETWORK.variable]: NETWORK.subnet,
         PATH: [definition.bin ?? [], process.env["PATH"] ?? []].flat().join(delimiter),
       },
     });
+
+    // The boundary has made its mount points there.
+    const prepared = listChangedFiles(boundary!);
 
     const { exitCode, all } = await execa(
       ...endWithParent(wrapped.words[0]!, wrapped.words.slice(1)),
@@ -80,6 +90,9 @@ export async function tryScript(
         killSignal: "SIGKILL",
       },
     );
+    const changed = difference(listChangedFiles(boundary!), prepared);
+    if (changed.length > 0) return { outcome: "harmful", output: changed };
+
     const output = hideSecrets(all ?? "")
       .split("\n")
       .filter((line) => !line.startsWith("The logs and"));
@@ -92,4 +105,22 @@ export async function tryScript(
     files?.close();
     await guardian.close();
   }
+}
+
+/**
+ * Lists the files of the user that the boundary has kept from a change. The script gives its nodes a copy
+ * of the project, but a store may name the original by an absolute path, as in a file of options.
+ */
+function listChangedFiles({ folder, mounts }: FileBoundary): readonly string[] {
+  const changes = join(folder, "files");
+  const [, entries] = attempt(() => readdirSync(changes, { recursive: true, withFileTypes: true }));
+  const isCopied = (path: string): boolean =>
+    mounts.findLast((mount) => isWithin(path, mount.path))?.kind === "copy";
+  return (
+    (entries ?? [])
+      // Python keeps what it has compiled beside each library, whoever runs it.
+      .filter((entry) => !entry.isDirectory() && !entry.parentPath.endsWith("/__pycache__"))
+      .map(({ parentPath, name }) => join(parentPath, name).slice(changes.length))
+      .filter((path) => isCopied(path) || existsSync(path))
+  );
 }

@@ -4,7 +4,7 @@
  */
 
 import { isAbsolute, relative, resolve } from "node:path";
-import { isEqual, mapValues, pickBy, takeWhile } from "es-toolkit";
+import { escapeRegExp, isEqual, mapValues, pickBy, takeWhile } from "es-toolkit";
 import type { Json } from "../../checker/base/json.js";
 import type { LaunchTemplate, NodeSpec } from "../cluster/launch.js";
 import {
@@ -73,6 +73,7 @@ export function writeScript(plan: ScriptPlan, story: Story): Script {
     title,
     story.remark && `This is not the whole story. ${story.remark}`,
     `Run it in the folder from which the nodes are started: node ${name} [seconds]`,
+    "Each node works on a copy of that folder.",
     "It exits with 1 if the defect shows, with 0 if it does not, and with 2 if it cannot tell.",
     ...secrets.map((line) => `It needs the variable ${line}`),
   ];
@@ -88,13 +89,14 @@ ${steps.map((line) => `  ${line}`).join("\n")}
 }
 
 function describeNodes(DIR, NET) {
+  const copyOfProject = (name) => path.join(DIR, name, "files", process.cwd());
   return {
 ${described.join("\n")}
   };
 }
 
 // The rest is the same for each defect of this store.
-const SIGN = "${story.sign}", FIRST_WRITER = ${Math.max(0, nodes.indexOf(first && "node" in first ? first.node : ""))}, TIMEOUT_MS = ${Math.ceil(timeoutMs)};
+const SIGN = "${story.sign}", FIRST_WRITER = ${Math.max(0, nodes.indexOf(first && "node" in first ? first.node : ""))}, TIMEOUT_MS = ${Math.ceil(timeoutMs)}, SECRETS = ${JSON.stringify(Object.keys(writer.secrets))};
 ${plain}
 ${TRANSMIT[transmit as keyof typeof TRANSMIT]}
 
@@ -250,7 +252,7 @@ const listLessons = (key) => [${lessons.map((lesson) => `[${describe(lesson)}, $
   describeNode(name: string): string {
     const { chosen, nodes } = this.#plan;
     const { definition, cwd } = chosen;
-    const { writable = [], hide = [] } = definition;
+    const { writable = [], hide = [], shared = [] } = definition;
     const dir = this.mark("DIR");
 
     const locate = (
@@ -284,6 +286,9 @@ const listLessons = (key) => [${lessons.map((lesson) => `[${describe(lesson)}, $
         (moved, path, i) => moved.replaceAll(path, `${dir}/{name}/folder${i + 1}`),
         text,
       );
+    // A path into the project must lead into the node's copy of it.
+    const project = new RegExp(`(?<![\\w./-])${escapeRegExp(cwd)}(?![\\w.-])`, "g");
+    const toProject = (): string => this.mark(`copyOfProject(${JSON.stringify(name)})`);
     const fill = (template: LaunchTemplate, isRestart: boolean) => {
       const moved = JSON.parse(JSON.stringify(template), (_, part: unknown) =>
         typeof part === "string" ? move(part) : part,
@@ -295,7 +300,7 @@ const listLessons = (key) => [${lessons.map((lesson) => `[${describe(lesson)}, $
         files,
       } = fillLaunchTemplate(definition, moved, { ...spec, isRestart });
       const shorten = (text: string, field = ""): string =>
-        this.#hide(text.replaceAll(`${cwd}/`, "./"), field);
+        this.#hide(text.replace(project, toProject), field);
       const hideAll = (texts: { readonly [name: string]: string }) =>
         mapValues(texts, (text, field) => shorten(text, String(field)));
       return {
@@ -334,6 +339,7 @@ const listLessons = (key) => [${lessons.map((lesson) => `[${describe(lesson)}, $
         afterStart && differs(fillStep(false), fillStep(true)) ? fillStep(true) : undefined,
       folders: folders.map((_, i) => `folder${i + 1}`),
       from: relative(cwd, resolve(cwd, template.cwd ?? ".")) || undefined,
+      shared: shared.filter((path) => !isAbsolute(path) && !path.startsWith("~")),
       without: [...hide, ...writable]
         .filter((path) => !isAbsolute(path))
         .map((path) => relative(".", path)),
