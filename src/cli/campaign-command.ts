@@ -7,6 +7,7 @@ import { Command } from "commander";
 import { SWEPT_OPTIONS } from "../config/axes.js";
 import { findSuiteFile } from "../config/read-file.js";
 import { listsTests } from "../config/suite.js";
+import { KVTEST } from "../core/own-command.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import { CAMPAIGN_TIME, type CampaignOptions, selectCampaign } from "../gate/campaign.js";
 import { addResultOptions, mergeIfAsked } from "./ci-command.js";
@@ -59,10 +60,9 @@ Exit codes: 0 no violation, 1 a run is invalid, 2 results are missing or unknown
         (!hasRunOptions && findSuiteFile(".") !== null && (await listsTests()));
       if (!hasSuite) await addProjectDatabase(command);
 
-      const line = [
-        "npx kvtest campaign",
-        ...command.parent!.args.slice(1).map(quoteArgument),
-      ].join(" ");
+      const line = [`${KVTEST} campaign`, ...command.parent!.args.slice(1).map(quoteArgument)].join(
+        " ",
+      );
       process.exitCode = await runCi(suite, flags, async () => {
         const path = hasSuite ? (suite ?? ".") : null;
         const selected = await selectCampaign(path, command.opts<CampaignOptions>(), line);

@@ -1,6 +1,7 @@
 /** `kvtest demo`: runs a scenario on a real cluster, step by step. */
 
 import { Command } from "commander";
+import { KVTEST } from "../core/own-command.js";
 import { runScenario } from "../reference/shell/run-scenario.js";
 import {
   formatConclusion,
@@ -45,7 +46,7 @@ function printList({ json }: Flags): number {
   process.stdout.write(
     json === true
       ? `${JSON.stringify(entries)}\n`
-      : `${formatScenarioList()}\nRun one: npx kvtest demo eventual\n`,
+      : `${formatScenarioList()}\nRun one: ${KVTEST} demo eventual\n`,
   );
   return EXIT.valid;
 }

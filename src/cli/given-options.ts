@@ -5,6 +5,7 @@
 
 import { type Command, Help, type Option } from "commander";
 import { toKebabCase } from "../../checker/base/text.js";
+import { KVTEST } from "../core/own-command.js";
 import { UsageError, warn } from "./exit.js";
 import { OUTSIDE } from "./inside-container.js";
 
@@ -139,7 +140,7 @@ async function requireNoComposeFile(command: Command): Promise<readonly []> {
   const file = findComposeFile(".");
   if (file === null) return [];
   throw new UsageError(`there is a ${file} here, but no kvtest.config.yaml:`, [
-    "to test this store, run: npx kvtest init",
+    `to test this store, run: ${KVTEST} init`,
     "to test the reference store, add: --db reference",
   ]);
 }

@@ -3,6 +3,7 @@
 import { resolve } from "node:path";
 import type { Command } from "commander";
 import { loadDatabase } from "../config/load.js";
+import { KVTEST } from "../core/own-command.js";
 import { hideInMessage } from "../core/secrets.js";
 import type { DatabaseDefinition } from "../database/definition.js";
 import { escapeInvisible } from "../diagnosis/format.js";
@@ -72,7 +73,7 @@ export async function selectWorking(
       ...(violation === undefined
         ? []
         : [
-            `  It has found a violation, which npx kvtest run --nemesis ${operation.name} may show again: ${violation}`,
+            `  It has found a violation, which ${KVTEST} run --nemesis ${operation.name} may show again: ${violation}`,
           ]),
     ];
     const text = lines.join("\n").split("\n").map(escapeInvisible).join("\n");

@@ -9,6 +9,7 @@ import { toKebabCase } from "../../checker/base/text.js";
 import { findDetails } from "../../checker/checks.js";
 import { NodeStartError } from "../cluster/node.js";
 import { requireResolved, resolveTest } from "../config/resolve-test.js";
+import { KVTEST } from "../core/own-command.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import type { ResolvedTest, TestSource } from "../core/resolved-test.js";
 import type { TestSpec } from "../core/test-spec.js";
@@ -274,7 +275,7 @@ function repeatCommand(seed: number): string {
   const words = process.argv.slice(4);
   const hasSeed = words.some((word) => word === "--seed" || word.startsWith("--seed="));
   return [
-    "npx kvtest maelstrom test",
+    `${KVTEST} maelstrom test`,
     ...(hasSeed ? [] : [`--seed ${seed}`]),
     ...words.map(quoteArgument),
   ].join(" ");

@@ -6,6 +6,7 @@ import { NodeStartError } from "../cluster/node.js";
 import { requireDatabase } from "../config/load.js";
 import { DB_OPTION, TEST_OPTIONS, withOptions } from "../config/options.js";
 import { requireResolved } from "../config/resolve-test.js";
+import { KVTEST } from "../core/own-command.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import { HIDDEN } from "../core/secrets.js";
@@ -122,7 +123,7 @@ export function repeatCommand(argv: readonly string[], seed: number): string {
     ...shown.filter((word) => word !== "--open"),
     ...(hasSeed ? [] : ["--seed", String(seed)]),
   ];
-  return ["npx kvtest run", ...words.map(quoteArgument)].join(" ");
+  return [`${KVTEST} run`, ...words.map(quoteArgument)].join(" ");
 }
 
 /** Runs the test and returns the exit code. `args` are the arguments that describe the test. */

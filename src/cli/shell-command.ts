@@ -8,6 +8,7 @@ import { omit } from "es-toolkit";
 import { invalidValue, toKebabCase, wrap } from "../../checker/base/text.js";
 import { CLUSTER_OPTIONS, DB_OPTION, PLACEMENT_OPTIONS, splitSettings } from "../config/options.js";
 import { readDatabaseSettings, readPlacement } from "../config/placement.js";
+import { KVTEST } from "../core/own-command.js";
 import { duration, list, option, parseValue, readOptions } from "../option.js";
 import { createReference, describeProtocol, REFERENCE } from "../reference/reference.js";
 import { configureStore } from "../reference/settings.js";
@@ -156,7 +157,7 @@ async function startCluster(flags: Flags, problems: string[], open: OpenShell): 
       writeFileSync(join(dir, "addresses.txt"), `${addresses.join("\n")}\n`);
       await open(
         control,
-        [...addresses, `Another client: npx kvtest shell --join ${served.id}`],
+        [...addresses, `Another client: ${KVTEST} shell --join ${served.id}`],
         shutdown.signal,
       );
     } finally {

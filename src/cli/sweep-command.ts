@@ -11,6 +11,7 @@ import { difference } from "es-toolkit";
 import { formatList, wrap } from "../../checker/base/text.js";
 import { formatSetting, SWEPT_OPTIONS } from "../config/axes.js";
 import { completeObserver } from "../core/observer.js";
+import { KVTEST } from "../core/own-command.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import { escapeInvisible } from "../diagnosis/format.js";
 import { abbreviateUntested, listGaps } from "../diagnosis/outline.js";
@@ -155,7 +156,7 @@ async function sweep(flags: Flags, args: readonly string[]): Promise<number> {
   printTable(report);
   printResult({ dir, report }, flags);
   if (!quiet && plan.part.count > 1) {
-    const command = `npx kvtest sweep --merge ${quoteArgument(flags.out)}`;
+    const command = `${KVTEST} sweep --merge ${quoteArgument(flags.out)}`;
     process.stdout.write(`This is only one part. When all have finished: ${command}\n`);
   }
   return exitCodeOf(status);

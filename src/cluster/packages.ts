@@ -3,6 +3,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { packageFile } from "../../nemesis/host/package-file.js";
 import type { Obstacle } from "../cluster/private-network.js";
+import { quoteArgument } from "../core/quote-argument.js";
 import { describeMissingLibrary, specifyLibrary } from "./client-libraries.js";
 import { findMissingPackages, findMissingPrograms } from "./installed-program.js";
 import type { ClusterDefinition } from "./launch.js";
@@ -110,7 +111,11 @@ export function installHere(what: string): string {
 export function installFromNpm(names: string): string {
   const isInstalled = /node_modules.?$/.test(packageFile(".."));
   const isGlobal = isInstalled && !existsSync(packageFile("../../package.json"));
-  return `npm install ${isGlobal ? "--global " : ""}${names}`;
+  if (!isGlobal) return `npm install ${names}`;
+
+  // An installation without root is not under the prefix that npm takes by default.
+  const prefix = packageFile(process.platform === "win32" ? "../.." : "../../..");
+  return `npm install --global --prefix ${quoteArgument(prefix)} ${names}`;
 }
 
 /**

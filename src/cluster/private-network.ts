@@ -16,6 +16,7 @@ import {
   NAMESPACE_PROGRAMS,
   privateHostOf,
 } from "../../nemesis/network/namespaces.js";
+import { KVTEST } from "../core/own-command.js";
 import { NODES_MAX } from "../core/test-spec.js";
 
 /**
@@ -168,5 +169,5 @@ function suggestFix(why: string): string {
   if (isContainer) return PRIVILEGED;
   return process.getuid?.() === 0
     ? "run it with the capabilities SYS_ADMIN and NET_ADMIN"
-    : 'sudo env "PATH=$PATH" npx kvtest ...';
+    : `sudo env "PATH=$PATH" ${KVTEST} ...`;
 }

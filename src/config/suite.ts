@@ -7,6 +7,7 @@ import { omit } from "es-toolkit";
 import * as z from "zod";
 import { parseExpectation } from "../core/expectation.js";
 import { explainUnknownField, type Parsed } from "../core/fields.js";
+import { KVTEST } from "../core/own-command.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import type { Origin, ResolvedTest, TestSource } from "../core/resolved-test.js";
 import type { SuiteTestReference } from "../core/test-spec.js";
@@ -254,7 +255,7 @@ async function readSuite(given = ".") {
   if (file === null) {
     throw new UsageError("no suite found:", [
       `${given === "." ? "this folder" : given}: expected a suite file, or a directory with one of ${SUITE_FILES.join(", ")}`,
-      "to write one for your store, run: npx kvtest init",
+      `to write one for your store, run: ${KVTEST} init`,
     ]);
   }
 
@@ -451,4 +452,4 @@ function readExpectations(
 
 /** The beginning of a command that runs one test of a suite, for people to copy. */
 export const formatSuiteCommand = ({ file, test }: SuiteTestReference): string =>
-  `npx kvtest ci ${quoteArgument(file)} --only ${quoteArgument(test)}`;
+  `${KVTEST} ci ${quoteArgument(file)} --only ${quoteArgument(test)}`;

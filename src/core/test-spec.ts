@@ -20,6 +20,7 @@ import { commitSchema } from "./commit.js";
 import { parseExpectation } from "./expectation.js";
 import { FORMAT } from "./format.js";
 import { NETWORKS } from "./network.js";
+import { adoptCommand } from "./own-command.js";
 import { DAY_MS } from "./trial.js";
 
 export type ParseResult<T> =
@@ -50,9 +51,10 @@ const command = z
   .string()
   .max(100_000)
   .regex(
-    /^(?:npx )?kvtest(?: (?:[\w./:,=@+-]|'[^']*'|\\')+)*$/,
+    /^(?:npx (?:--no-install )?)?kvtest(?: (?:[\w./:,=@+-]|'[^']*'|\\')+)*$/,
     "expected a command line of kvtest",
-  );
+  )
+  .overwrite(adoptCommand);
 
 const words = z.array(text).readonly();
 
@@ -305,7 +307,7 @@ const suiteTest = z.strictObject({
 export type SuiteTestReference = Readonly<z.output<typeof suiteTest>>;
 
 export const rerunCommand = z.strictObject({
-  /** The line up to its `--like`, such as `npx kvtest run --db store.yaml`. */
+  /** The line up to its `--like`, such as `kvtest run --db store.yaml`. */
   start: command,
   /** The argument of `--like`: the directory of a run, and perhaps the name of one of its defects. */
   like: text,

@@ -2,6 +2,7 @@
 
 import { join, relative } from "node:path";
 import { uniqBy } from "es-toolkit";
+import { KVTEST } from "../core/own-command.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import type { RunConfig } from "../core/test-spec.js";
 import { findTrace, type Trace } from "../diagnosis/trace.js";
@@ -23,10 +24,7 @@ export function writeBugReports(run: ReportedRun, violations: readonly ShownViol
   for (const defect of uniqBy(violations, ({ violation }) => violation.signature)) {
     const like = join(relative(".", run.dir), defect.violation.signature);
     const store = run.config.rerun?.start.match(/ --db(?:-bin)? (?:[^\s']|'[^']*')+/g) ?? [];
-    const command = fence(
-      [`npx kvtest report${store.join("")} --bug ${quoteArgument(like)}`],
-      "sh",
-    );
+    const command = fence([`${KVTEST} report${store.join("")} --bug ${quoteArgument(like)}`], "sh");
     writeBugReport(
       run,
       defect,

@@ -16,6 +16,7 @@ import { withOptions } from "../config/options.js";
 import { expectsSomething } from "../config/possible-faults.js";
 import { resolveTest, withSeed } from "../config/resolve-test.js";
 import { formatSuiteCommand, loadSuite, type Suite } from "../config/suite.js";
+import { KVTEST } from "../core/own-command.js";
 import type { TestSource } from "../core/resolved-test.js";
 import { hideInCommand, hideInOptions } from "../core/secrets.js";
 import { requireValue, UsageError } from "../core/usage-error.js";
@@ -107,7 +108,7 @@ const drawFrom =
     const { setting, resolved } = requireValue(drawn, "invalid options:");
     // Without the options of a suite, only the folder of the run can repeat it.
     const command = given
-      ? `npx kvtest run ${formatArguments(setting)} --seed ${seed}`
+      ? `${KVTEST} run ${formatArguments(setting)} --seed ${seed}`
       : { start: formatRunCommand(resolved) };
     return { resolved, command };
   };

@@ -1,6 +1,7 @@
 /** Joins the results that the parts of a suite, a campaign or reruns have written. It runs nothing. */
 
 import { maxBy } from "es-toolkit";
+import { KVTEST } from "../core/own-command.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import { UsageError } from "../core/usage-error.js";
 import { describeLeftOut, findParts, type LeftOut, listGaps } from "../record/choose-parts.js";
@@ -54,7 +55,7 @@ export function mergeParts(paths: readonly string[], name: string): MergedParts 
   const outdated = change ? chosen.files.map((file) => ({ file, why: change })) : [];
   const files = change ? [] : chosen.files.map(interpretLines);
 
-  const command = [`npx kvtest ${name} --merge`, ...paths.map(quoteArgument)].join(" ");
+  const command = [`${KVTEST} ${name} --merge`, ...paths.map(quoteArgument)].join(" ");
   const gaps = [...damaged, ...listGaps(chosen.files)];
   const results = [
     ...header.tests.flatMap((test) => mergeTest(test, files)),

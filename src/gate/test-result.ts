@@ -4,6 +4,7 @@ import type { RunVerdict } from "../../checker/judge.js";
 import { type Excuse, joinExcuses } from "../../checker/run/excuses.js";
 import { toValidity, type Validity } from "../../checker/verdict.js";
 import type { SuiteTest } from "../config/suite.js";
+import { KVTEST } from "../core/own-command.js";
 import { hideInCommand } from "../core/secrets.js";
 import type { NextStep } from "../diagnosis/advice.js";
 import type { Defect, SuiteViolation } from "../diagnosis/defects.js";
@@ -60,7 +61,7 @@ export interface TestResult {
 export function describeFailure(
   because: string,
   name = "kvtest ci",
-  command = "npx kvtest ci",
+  command = `${KVTEST} ci`,
   nextStep: NextStep | null = "the-run-failed",
 ): TestResult {
   return describeSingleAttempt(name, describeFailedAttempt(because, command, nextStep));

@@ -7,6 +7,7 @@ import { createPlan } from "../config/choose-plan.js";
 import { formatOptions, HOST_OPTIONS } from "../config/options.js";
 import { needsUserCode } from "../config/recorded.js";
 import { completeObserver, type RunObserver } from "../core/observer.js";
+import { KVTEST } from "../core/own-command.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import { hideInMessage } from "../core/secrets.js";
@@ -155,7 +156,7 @@ function formatRerun(resolved: ResolvedTest): string | undefined {
   const words =
     process.env["VITEST"] === undefined
       ? ["node", ...process.execArgv, ...process.argv.slice(1)]
-      : ["npx", "vitest", "run"];
+      : ["npx", "--no-install", "vitest", "run"];
   return `${SEED_VARIABLE}=${resolved.test.seed} ${words.map(quoteArgument).join(" ")}`;
 }
 
@@ -170,7 +171,7 @@ export function formatRunCommand({ test, loaded: { origin, options } }: Resolved
     hosts,
     via,
   });
-  return ["npx kvtest run", ...words.map(quoteArgument)].join(" ");
+  return [`${KVTEST} run`, ...words.map(quoteArgument)].join(" ");
 }
 
 const CANNOT_MOVE: Obstacle = {

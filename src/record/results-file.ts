@@ -25,6 +25,7 @@ import { isObject, parseJson } from "../../checker/base/json.js";
 import { commitSchema } from "../core/commit.js";
 import { FORMAT } from "../core/format.js";
 import { readInput, recordInput } from "../core/inputs.js";
+import { adoptCommand } from "../core/own-command.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import { hideInOptions } from "../core/secrets.js";
 import { UsageError } from "../core/usage-error.js";
@@ -116,7 +117,9 @@ export function readResultsFile<Line extends ResultsLine>(dir: string): ResultsF
   // The folder may have been moved. Its texts must not control a terminal.
   const revise = (_: string, value: unknown): unknown =>
     typeof value === "string"
-      ? value.replaceAll(stored.dir, () => dir).replace(CONTROLS, "")
+      ? adoptCommand(value)
+          .replaceAll(stored.dir, () => dir)
+          .replace(CONTROLS, "")
       : value;
   const revised = JSON.parse(JSON.stringify(upgraded.lines), revise) as readonly Line[];
   const areValid = revised.map((line) => lineSchema.safeParse(line).success);

@@ -11,6 +11,7 @@ import { TEST_OPTIONS, WORKLOAD_PREFIX } from "../config/options.js";
 import { findSuiteFile } from "../config/read-file.js";
 import type { Suite } from "../config/suite.js";
 import { FORMAT } from "../core/format.js";
+import { KVTEST } from "../core/own-command.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import { HIDDEN, hideInOptions } from "../core/secrets.js";
 import { nameNodes, type TestSpec } from "../core/test-spec.js";
@@ -32,7 +33,7 @@ export function formatKeepCommand(
 ): string {
   const isUsual = suiteFile === null || resolve(suiteFile) === resolve(findSuiteFile(".") ?? "");
   const words = [...(isUsual ? [] : ["--suite", suiteFile]), join(relative(".", dir), signature)];
-  return ["npx kvtest keep", ...words.map(quoteArgument)].join(" ");
+  return [`${KVTEST} keep`, ...words.map(quoteArgument)].join(" ");
 }
 
 /**

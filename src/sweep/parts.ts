@@ -8,6 +8,7 @@
 
 import { isDeepStrictEqual } from "node:util";
 import { omit, pick, uniq } from "es-toolkit";
+import { KVTEST } from "../core/own-command.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import { describeLeftOut, findParts, listGaps } from "../record/choose-parts.js";
 import {
@@ -84,7 +85,7 @@ export function mergeSweep(paths: readonly string[]): SweepReport {
       ),
   ];
 
-  const merge = ["npx kvtest sweep --merge", ...paths.map(quoteArgument)].join(" ");
+  const merge = [`${KVTEST} sweep --merge`, ...paths.map(quoteArgument)].join(" ");
   const command = [...alike.map((file) => findScope(file)!.command), merge].join("\n");
   const parts = alike.map(({ lines }) => listRecords(lines));
   return reportSweep(

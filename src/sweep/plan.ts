@@ -20,6 +20,7 @@ import { formatOptions, normalizeOptions, splitSettings, withOptions } from "../
 import { withoutFaults } from "../config/possible-faults.js";
 import { configureCluster, resolveTest, withSeed } from "../config/resolve-test.js";
 import type { Guarantees } from "../core/guarantees.js";
+import { KVTEST } from "../core/own-command.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import type { ResolvedTest, TestSource } from "../core/resolved-test.js";
 import { hideInCommand, hideInOptions } from "../core/secrets.js";
@@ -222,7 +223,7 @@ export async function planSweep(
 
   const added = { ...toOptions(usual), seed: givenSeed === undefined ? seed : undefined };
   const words = [...args, ...formatOptions(added)].map(quoteArgument);
-  const command = hideInCommand(["npx kvtest sweep", ...words].join(" "));
+  const command = hideInCommand([`${KVTEST} sweep`, ...words].join(" "));
   const tests = settings.map(({ resolved }) => resolved.test);
   return {
     databases,

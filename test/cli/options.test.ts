@@ -140,7 +140,7 @@ longTest("a failure in ci prints the command that repeats its last attempt", asy
   writeSuite(`retries: 3\ntests: [{ name: a, run: { ${run} }, expect: [throughput > 9000/s] }]`);
   const failed = await here("ci --quiet --seed 5");
   const recorded = ["faults.json", "history.jsonl"].map(readLatest);
-  const [, command = ""] = /reproduce {2}npx kvtest (.*)/.exec(failed.stdout) ?? [];
+  const [, command = ""] = /reproduce {2}npx --no-install kvtest (.*)/.exec(failed.stdout) ?? [];
   expect(command).toBe("ci kvtest.config.yaml --only a --seed 8");
   expect((await here(command)).exitCode).toBe(1);
   expect(["faults.json", "history.jsonl"].map(readLatest)).toEqual(recorded);

@@ -10,7 +10,7 @@ import { createQuirkyProject } from "./suite-project.js";
 
 /** The arguments of each distinct command line in a text. */
 const listCommands = (text: string): readonly string[][] =>
-  [...new Set(text.match(/(?<=npx kvtest ).*/g))].map((line) => split(line));
+  [...new Set(text.match(/(?<=npx --no-install kvtest ).*/g))].map((line) => split(line));
 
 const listFolders = (dir: string): readonly string[] =>
   (existsSync(dir) ? readdirSync(dir, { withFileTypes: true }) : [])
@@ -86,7 +86,7 @@ test("the first run that init suggests is possible with a single node", async ()
 /** The arguments of the first command line that an error suggests. */
 function findHint(stderr: string): string[] {
   const [hint] =
-    /(?<=(?:npx|such as:|as in:?|use) kvtest ).*?(?=, or |\)|\.?$)/m.exec(stderr) ?? [];
+    /(?<=(?:--no-install|such as:|as in:?|use) kvtest ).*?(?=, or |\)|\.?$)/m.exec(stderr) ?? [];
   expect(hint, stderr).toBeDefined();
   return split(hint!);
 }

@@ -35,7 +35,7 @@ test.each([false, true])(
       "kvtest ci --for 3m, which makes about 60 walks. A pass could then well have missed a defect that shows in 1 of 21, and this one has shown in 2 of 40.",
     );
     expect(nextStep).not.toMatch(/2,080|\d h\b/);
-    expect(other).toBe("npx kvtest run --like runs/b/hang");
+    expect(other).toBe("npx --no-install kvtest run --like runs/b/hang");
   },
 );
 

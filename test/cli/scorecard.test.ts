@@ -104,7 +104,7 @@ longTest.each([
     for (const { summary } of clusters.filter((cluster) => cluster.group === setting)) {
       // Without its verdict, --like repeats a run as it was, and does not shrink its violation.
       if (summary!.dir !== null) rmSync(resolve(dir, summary!.dir, "verdict.json"));
-      runs.push(await compareOutputs(summary!.command.replace("npx kvtest ", "")));
+      runs.push(await compareOutputs(summary!.command.replace("npx --no-install kvtest ", "")));
     }
     expect(staleShare, title).toBe(runs[0]![1]!.among! / runs[0]![1]!.total!);
 

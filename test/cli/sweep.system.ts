@@ -37,7 +37,7 @@ test("Ctrl-C prints the table and leaves no process, and the same command contin
   expect(ended.exitCode).toBe(2);
   expect(ended.stdout).toMatch(/^W=0 .* ms ±\S+\nW=1 +\? /m);
   expect(ended.stdout.match(/^setting /gm)).toHaveLength(1);
-  expect(ended.stdout).toMatch(/continue +npx kvtest sweep --write-quorum 0..1 /);
+  expect(ended.stdout).toMatch(/continue +npx --no-install kvtest sweep --write-quorum 0..1 /);
   expect(listProcesses(dir)).toEqual([]);
 
   const again = await askKvtest([...words, "--json"], dir);

@@ -201,5 +201,5 @@ test("beside a Compose file without a definition, the reference store is not tes
     ["run", "--nemesis", "partition"],
     copyStore("semi-sync"),
   );
-  expect([exitCode, stderr]).toEqual([254, expect.stringContaining("npx kvtest init")]);
+  expect([exitCode, stderr]).toEqual([254, expect.stringContaining("kvtest init")]);
 });

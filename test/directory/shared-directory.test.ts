@@ -31,7 +31,9 @@ test("the command that repeats a run leaves out the commands for nodes", () => {
       ["--node-command", "kill=redis-cli -a s3cret shutdown", "--node-command=start=up s3cret"],
       1,
     ),
-  ).toBe("npx kvtest run --node-command 'kill=***' '--node-command=start=***' --seed 1");
+  ).toBe(
+    "npx --no-install kvtest run --node-command 'kill=***' '--node-command=start=***' --seed 1",
+  );
 });
 
 test.each([

@@ -25,7 +25,7 @@ test("commands stand in console blocks, which a test runs, unless their page has
   const others = PAGES.filter((page) =>
     listBlocks(readPage(page)).some(
       ({ language, text }) =>
-        language !== "console" && /^(?:\$ |npx |npm |#!\/bin\/sh)/m.test(text),
+        language !== "console" && /^(?:\$ |kvtest [a-z]+ |npx |npm |#!\/bin\/sh)/m.test(text),
     ),
   );
   // .ci/run, maelstrom-tutorial.soak.ts, campaign-slurm.soak.ts and workflow.system.ts run them.
@@ -43,7 +43,7 @@ test("every command and option that a page mentions exists", async () => {
     [
       ...readPage(page)
         .replaceAll(/^```.*?^```$/gms, "")
-        .matchAll(/`((?:npx )?kvtest [^`]+|--[^`]+)`/g),
+        .matchAll(/`(?:npx --no-install (?=kvtest ))?(kvtest [^`]+|--[^`]+)`/g),
     ].map(([, text = ""]) => text),
   );
   const flags = new Set(mentions.flatMap((text) => text.match(/(?<![\w-])--[a-z-]+/g) ?? []));
@@ -85,7 +85,7 @@ test.each([
 });
 
 test("each of the README's four uses stands in a block that a test runs, perhaps with more options", () => {
-  const uses = [...readPage("README.md").matchAll(/^\|.*`(npx kvtest .*)` \|$/gm)];
+  const uses = [...readPage("README.md").matchAll(/^\|.*`npx --no-install (kvtest .*)` \|$/gm)];
   const tested = PAGES.flatMap((page) => listBlocks(readPage(page))).flatMap(({ text }) =>
     text.split("\n"),
   );

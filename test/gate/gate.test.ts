@@ -47,7 +47,9 @@ tests: [{ name: x, expect: [linearizable] }]`,
     );
 
     expect(exitCode, output).toBe(1);
-    expect(output).toMatch(/: reads returned old values[^]*reproduce {2}npx kvtest run --like /);
+    expect(output).toMatch(
+      /: reads returned old values[^]*reproduce {2}npx --no-install kvtest run --like /,
+    );
   },
 );
 

@@ -145,7 +145,7 @@ longTest(
     } as const;
     const result = await runTest(stale, { out: freshDir() });
     expect(() => expect(result).toBeValid()).toThrow(
-      /\|-read -> [^]*\nreproduce: KVTEST_SEED=1 npx vitest run$/,
+      /\|-read -> [^]*\nreproduce: KVTEST_SEED=1 npx --no-install vitest run$/,
     );
     onTestFinished(() => void vi.unstubAllEnvs());
     vi.stubEnv("KVTEST_SEED", "7");

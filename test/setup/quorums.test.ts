@@ -83,7 +83,7 @@ test("the sweep that init proposes varies each quorum, wherever it stands, and n
     "rq",
     "write-quorum",
   ]);
-  expect(line).toMatch(/^npx kvtest sweep --set .* --expect fresh,durable$/);
+  expect(line).toMatch(/^npx --no-install kvtest sweep --set .* --expect fresh,durable$/);
 
   const settings = Object.fromEntries(names.map((name) => [name, /^[RrX]/.test(name) ? "1" : "3"]));
   const expanded = expandDefinition(define(2, 2), settings, ".");
@@ -117,10 +117,12 @@ test("a setting that differs from a quorum only in case is refused, and not made
 test("init proposes no sweep without a quorum, and keeps what the user expects", () => {
   expect(proposeSweep([{ name: "N", value: 3 }], 3, undefined)).toBeNull();
   expect(proposeSweep([{ name: "w", value: 4 }], 5, "converges")).toBe(
-    "npx kvtest sweep --set w=1..4",
+    "npx --no-install kvtest sweep --set w=1..4",
   );
 });
 
 test("a single quorum is varied up to the number of followers", () => {
-  expect(proposeSweep([{ name: "w", value: 3 }], 6, "fresh")).toBe("npx kvtest sweep --set w=1..5");
+  expect(proposeSweep([{ name: "w", value: 3 }], 6, "fresh")).toBe(
+    "npx --no-install kvtest sweep --set w=1..5",
+  );
 });

@@ -172,7 +172,9 @@ longTest("two simulated parts are merged into one table", async () => {
   const run = (words: string) => kvtestHere(`sweep ${words}`.split(" "), dir);
   const part =
     "--mode quorum --nodes 3 --read-quorum 2 --write-quorum 2,3 --nemesis none --simulate --jobs 1 --out results --shard";
-  expect((await run(`${part} 1/2`)).stdout).toContain("npx kvtest sweep --merge results");
+  expect((await run(`${part} 1/2`)).stdout).toContain(
+    "npx --no-install kvtest sweep --merge results",
+  );
   expect((await run("--merge results")).exitCode).toBe(2);
 
   await run(`${part} 2/2`);

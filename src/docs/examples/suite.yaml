@@ -1,4 +1,4 @@
-# A suite for kvtest's own store, in two of its modes. Run it with `npx kvtest ci` and this file.
+# A suite for kvtest's own store, in two of its modes. Run it with `kvtest ci` and this file.
 # To see it fail, change the read quorum to 1.
 run: { nodes: 3, rate: 100, nemesis: [partition, kill], time-limit: 10s }
 tests:

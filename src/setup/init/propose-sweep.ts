@@ -1,6 +1,7 @@
 /** Shows how to compare the quorums that a definition has. */
 
 import { sortBy, uniqBy } from "es-toolkit";
+import { KVTEST } from "../../core/own-command.js";
 import type { DatabaseDefinition } from "../../database/definition.js";
 import {
   countsCopies,
@@ -48,5 +49,5 @@ export function proposeSweep(
 
   // Without a word from the user, runs expect linearizability, which quorums alone do not give.
   const goal = expect === undefined ? ["--expect fresh,durable"] : [];
-  return ["npx kvtest sweep", ...ranges, ...goal].join(" ");
+  return [`${KVTEST} sweep`, ...ranges, ...goal].join(" ");
 }
