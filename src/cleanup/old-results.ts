@@ -1,16 +1,17 @@
 /** Finds the results that are old and that nothing needs, and removes them. */
 
-import { existsSync, lstatSync, readdirSync, readFileSync, rmSync } from "node:fs";
+import { existsSync, lstatSync, readdirSync, readFileSync, realpathSync, rmSync } from "node:fs";
 import { join } from "node:path";
 import { attempt, sumBy } from "es-toolkit";
 import { removeTree } from "../cluster/remove-tree.js";
-import { CLUSTERS_DIR, RUN_FILES } from "../directory/files.js";
+import { RUN_FILES } from "../directory/files.js";
 import { keepResultFacts, readResultFacts } from "../directory/result-facts.js";
 import { readEntry } from "../directory/update-index.js";
-import { RESULTS_FILE } from "../record/records.js";
 import type { ResultFacts } from "../report/test-history.js";
 import { RERUNS_FILE } from "../rerun/log-file.js";
 import { EARLIER_BASELINE_FILE } from "../upgrade/reruns.js";
+import { findAddedFile, hasOwnName, NAMING_FILES } from "./own-folders.js";
+import { listUsedPaths } from "./used-folders.js";
 
 export interface StoredResult {
   /** The name of its folder. */
@@ -20,6 +21,10 @@ export interface StoredResult {
   readonly bytes: number;
   readonly facts: ResultFacts | null;
   readonly hasEnded: boolean;
+  /** Whether a process has it open, or a file in it. */
+  readonly isInUse: boolean;
+  /** A file in it that kvtest has not written, if there is one. */
+  readonly addedFile: string | null;
   /** The texts of the files in which it has baselines. They name the folders of their reruns. */
   readonly baselines: readonly string[];
 }
@@ -40,8 +45,10 @@ export function explainKept(
     found.size < found.add(JSON.stringify(what)).size;
 
   for (const result of results.toSorted((a, b) => (a.id < b.id ? 1 : -1))) {
-    const { id, changedMs, facts, hasEnded, baselines } = result;
+    const { id, changedMs, facts, hasEnded, isInUse, addedFile, baselines } = result;
     if (nowMs - changedMs < ageMs) keep(id, RECENT);
+    if (isInUse) keep(id, "a command is using it");
+    if (addedFile !== null) keep(id, `it has ${addedFile}, which kvtest has not written`);
     if (baselines.length > 0) keep(id, "it has the baseline of a defect");
 
     const owner = results.find(
@@ -64,13 +71,11 @@ export const RECENT = "it is recent";
 
 /** Lists the results in the directory of all runs. A folder that kvtest has not named is none. */
 export function readStoredResults(out: string): readonly StoredResult[] {
+  const realOut = realpathSync(out);
+  const used = listUsedPaths();
   return readdirSync(out, { withFileTypes: true })
     .filter((entry) => entry.isDirectory() && /^\d{8}-\d{6}(?:-|$)/.test(entry.name))
-    .filter(({ name }) =>
-      [RUN_FILES.config, RESULTS_FILE, CLUSTERS_DIR, "sweep.json"].some((file) =>
-        existsSync(join(out, name, file)),
-      ),
-    )
+    .filter(({ name }) => hasOwnName(join(out, name)))
     .map(({ name: id }) => {
       const dir = join(out, id);
       const files = listFiles(dir);
@@ -83,6 +88,8 @@ export function readStoredResults(out: string): readonly StoredResult[] {
         bytes: sumBy(files, ({ bytes }) => bytes),
         facts: readResultFacts(dir),
         hasEnded: entry !== null && entry.hasPage && entry.isUnfinished !== true,
+        isInUse: used.some((path) => `${path}/`.startsWith(join(realOut, id, "/"))),
+        addedFile: findAddedFile(dir),
         baselines: named(RERUNS_FILE, EARLIER_BASELINE_FILE).map(
           ({ path }) => attempt(() => readFileSync(path, "utf8"))[1] ?? "",
         ),
@@ -111,6 +118,14 @@ function listFiles(dir: string): readonly StoredFile[] {
 
 /** Removes results. The history of their tests stays. */
 export function removeResults(out: string, results: readonly StoredResult[]): void {
+  // The history needs space, which a full disk has only after this. Until the history is written, each
+  // folder keeps its facts and its name, so that a later call can finish the work.
+  const last = [RUN_FILES.tests, ...NAMING_FILES];
+  for (const { id } of results) {
+    const names = readdirSync(join(out, id)).filter((name) => !last.includes(name));
+    for (const name of names) removeTree(join(out, id, name));
+  }
+
   for (const { id, facts } of results) {
     if (facts !== null) keepResultFacts(out, facts);
     removeTree(join(out, id));

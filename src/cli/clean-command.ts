@@ -10,6 +10,7 @@ import {
   RECENT,
   readStoredResults,
   removeResults,
+  type StoredResult,
 } from "../cleanup/old-results.js";
 import { escapeInvisible } from "../diagnosis/format.js";
 import { isDirectory } from "../directory/files.js";
@@ -53,11 +54,8 @@ async function clean(out: string, flags: Flags): Promise<void> {
   );
   if (problems.length > 0) throw new UsageError("invalid options:", problems);
 
-  const results = readStoredResults(out);
-  const kept = explainKept(results, { nowMs: Date.now(), ageMs: days! * DAY_MS });
-  const old = results.filter(({ id }) => !kept.has(id));
+  const { kept, old } = chooseResults(out, days!);
   const recent = [...kept.values()].filter((why) => why === RECENT).length;
-  const megabytes = (bytes: number): string => `${formatNumber(Math.ceil(bytes / 1e6))} MB`;
   print([
     ...(recent > 0
       ? [`keep    ${formatCount(recent, "result")} of the last ${formatCount(days!, "day")}`]
@@ -67,14 +65,33 @@ async function clean(out: string, flags: Flags): Promise<void> {
   ]);
   if (old.length === 0) return print(["Nothing to remove."]);
 
-  const amount = `${formatCount(old.length, "result")} with ${megabytes(sumBy(old, ({ bytes }) => bytes))}`;
+  const amount = describeAmount(old);
   if (flags.yes !== true && !(await ask(`Remove ${amount}? [y/N] `))) {
     return print([`Nothing was removed. --yes removes ${amount}.`]);
   }
-  removeResults(out, old);
+
+  // While the question was open, a command may have begun to use one of them.
+  const stillOld = flags.yes === true ? old : chooseResults(out, days!).old;
+  const removed = stillOld.filter(({ id }) => old.some((listed) => listed.id === id));
+  removeResults(out, removed);
   updateIndex(out, { warning: warn });
-  print([`Removed ${amount}.`]);
+  print([`Removed ${describeAmount(removed)}.`]);
 }
+
+/** Returns why each result stays that does, and the others. */
+function chooseResults(
+  out: string,
+  days: number,
+): { readonly kept: ReadonlyMap<string, string>; readonly old: readonly StoredResult[] } {
+  const results = readStoredResults(out);
+  const kept = explainKept(results, { nowMs: Date.now(), ageMs: days * DAY_MS });
+  return { kept, old: results.filter(({ id }) => !kept.has(id)) };
+}
+
+const megabytes = (bytes: number): string => `${formatNumber(Math.ceil(bytes / 1e6))} MB`;
+
+const describeAmount = (results: readonly StoredResult[]): string =>
+  `${formatCount(results.length, "result")} with ${megabytes(sumBy(results, ({ bytes }) => bytes))}`;
 
 const print = (lines: readonly string[]): void =>
   void process.stdout.write(lines.map((line) => `${escapeInvisible(line)}\n`).join(""));

@@ -1,6 +1,7 @@
 /** Runs the command line: help, errors and exit codes for all commands. */
 
 import { Command, CommanderError } from "commander";
+import { holdNamedFolders } from "../cleanup/used-folders.js";
 import { isForeignCode } from "../core/foreign-code.js";
 import { forgetInputs } from "../core/inputs.js";
 import { hideInMessage, hideValues } from "../core/secrets.js";
@@ -52,12 +53,14 @@ export async function runArguments(
   onStart?: (command: Command) => void,
 ): Promise<number | null> {
   forgetInputs();
+  const releaseFolders = holdNamedFolders(args);
   try {
     await parse(args, onStart);
     return null;
   } catch (error) {
     return reportFailure(error);
   } finally {
+    releaseFolders();
     hideStatus();
   }
 }

@@ -1,11 +1,12 @@
 /** Runs the suite of `kvtest ci` or `kvtest campaign`, and writes its results. `--list` does not load this file. */
 
-import { appendFileSync, mkdirSync } from "node:fs";
-import { basename, dirname, resolve } from "node:path";
+import { appendFileSync } from "node:fs";
+import { basename, dirname } from "node:path";
 import { findSuiteFile } from "../config/read-file.js";
 import { recordInput, requireNoInput } from "../core/inputs.js";
+import { KVTEST } from "../core/own-command.js";
 import { quoteArgument } from "../core/quote-argument.js";
-import { writeOutput } from "../directory/create-run.js";
+import { createFolderOf, writeOutput } from "../directory/create-run.js";
 import { formatAnnotations, formatSummary } from "../gate/github.js";
 import { formatJunit } from "../gate/junit.js";
 import { type MergedParts, mergeParts } from "../gate/merge-parts.js";
@@ -124,7 +125,7 @@ async function runAndReport(
     report(outcome, flags);
     if (!quiet && (selection.part?.count ?? 1) > 1) {
       const name = selection.campaign === undefined ? "ci" : "campaign";
-      const merge = `npx kvtest ${name} --merge ${quoteArgument(out)}`;
+      const merge = `${KVTEST} ${name} --merge ${quoteArgument(out)}`;
       process.stdout.write(`when all parts have finished: ${merge}\n`);
     }
     return exitCodeOf(outcome.status);
@@ -167,11 +168,11 @@ const describeInFull = (result: TestResult): string =>
 function writeJunit(
   results: readonly TestResult[],
   file: string,
-  { junit }: CiFlags,
+  { junit, out }: CiFlags,
   skipped?: readonly string[],
 ): void {
   if (junit === undefined) return;
-  mkdirSync(dirname(resolve(junit)), { recursive: true });
+  createFolderOf(junit, out);
   writeOutput(junit, formatJunit(basename(file), results, describeInFull, skipped));
 }
 

@@ -22,9 +22,11 @@ import type { Container } from "../cluster/launch.js";
 import { listNodes, resolveNode } from "../cluster/node-definition.js";
 import { findSuiteFile, readConfigFile } from "../config/read-file.js";
 import { listInputs } from "../core/inputs.js";
+import { isOnPath, ON_PATH_VARIABLE } from "../core/own-command.js";
 import type { ChosenDatabase } from "../database/configure.js";
 import type { DefinedDatabase } from "../database/create-database.js";
 import { escapeInvisible } from "../diagnosis/format.js";
+import { createRunsFolder } from "../directory/create-run.js";
 import { CANNOT_RUN, type NeedsLinux } from "../harness/requirements.js";
 import { UsageError } from "./exit.js";
 import { type Ending, OUTSIDE_VARIABLE, type Outside } from "./inside-container.js";
@@ -89,6 +91,8 @@ export async function continueInContainer(
     .flatMap(({ definition: { programs = [] } }) => programs.map((program) => program.package));
   const image = await buildOwnImage(engine.name, { containers, packages, uid, gid }, say);
 
+  const out: unknown = command.getOptionValue("out");
+  if (typeof out === "string") createRunsFolder(out);
   for (const folder of written) mkdirSync(folder, { recursive: true });
   const mount = (path: string, mode: string) => `--volume=${path}:${toContainerPath(path)}:${mode}`;
   const mounts = [
@@ -244,6 +248,7 @@ async function runContainer(
   const env = {
     TZ: Intl.DateTimeFormat().resolvedOptions().timeZone,
     ...exportImages(),
+    [ON_PATH_VARIABLE]: String(isOnPath()),
     [OUTSIDE_VARIABLE]: JSON.stringify(outside),
   };
   // Only names are arguments, because values may be secret.

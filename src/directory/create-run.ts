@@ -12,22 +12,37 @@ import {
   symlinkSync,
   writeFileSync,
 } from "node:fs";
-import { join, relative } from "node:path";
+import { dirname, join, relative, resolve } from "node:path";
 import { FORMAT } from "../core/format.js";
 import { requireNoInput } from "../core/inputs.js";
 import type { RecordedMessage } from "../core/message.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import { hideInCommand } from "../core/secrets.js";
 import type { RerunCommand, RunConfig } from "../core/test-spec.js";
-import { RUN_FILES } from "./files.js";
+import { DEFAULT_OUT, RUN_FILES } from "./files.js";
 
 /** The ID of a run is its start time in UTC, such as `20270102-183417`. IDs sort by time. */
 export const formatRunId = (startedAt: Date): string =>
   startedAt.toISOString().slice(0, 19).replaceAll(/[-:]/g, "").replace("T", "-");
 
+/**
+ * Creates the directory of all runs, unless it exists. A new one ignores itself, so that results stay out
+ * of git although no file of the project changes.
+ */
+export function createRunsFolder(out: string): void {
+  const isNew = mkdirSync(out, { recursive: true }) !== undefined;
+  if (isNew) writeFileSync(join(out, ".gitignore"), "*\n");
+}
+
+/** Creates the folder of a file that the user has named, which may be the first file in `out`. */
+export function createFolderOf(file: string, out: string = DEFAULT_OUT): void {
+  if (resolve(file).startsWith(join(resolve(out), "/"))) createRunsFolder(out);
+  mkdirSync(dirname(file), { recursive: true });
+}
+
 /** Creates `out/<id>`, and returns its name. Appends -2, -3, ... to an ID in use. */
 export function createDirectory(out: string, id: string): string {
-  mkdirSync(out, { recursive: true });
+  createRunsFolder(out);
   for (let n = 1; ; n++) {
     const unique = n === 1 ? id : `${id}-${n}`;
     try {

@@ -21,6 +21,9 @@ export const RUN_FILES = {
   log: "kvtest.log",
 } as const;
 
+/** The directory of all runs, unless `--out` names another. */
+export const DEFAULT_OUT = "runs";
+
 /** The directory of all runs has this file for the history of the results that were removed. */
 export const REMOVED_FILE = "removed.jsonl";
 

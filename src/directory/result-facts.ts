@@ -3,7 +3,16 @@
  * same for the results that were removed.
  */
 
-import { appendFileSync, closeSync, constants, existsSync, openSync, readdirSync } from "node:fs";
+import {
+  appendFileSync,
+  closeSync,
+  constants,
+  existsSync,
+  fstatSync,
+  ftruncateSync,
+  openSync,
+  readdirSync,
+} from "node:fs";
 import { basename, join } from "node:path";
 import { uniqBy } from "es-toolkit";
 import * as z from "zod";
@@ -86,8 +95,13 @@ export function keepResultFacts(out: string, facts: ResultFacts): void {
     join(out, REMOVED_FILE),
     O_WRONLY | O_APPEND | O_CREAT | O_NOFOLLOW | O_NONBLOCK,
   );
+  const { size } = fstatSync(descriptor);
   try {
     appendFileSync(descriptor, formatLine(facts));
+  } catch (error) {
+    // Half a line would spoil the next one too.
+    ftruncateSync(descriptor, size);
+    throw error;
   } finally {
     closeSync(descriptor);
   }

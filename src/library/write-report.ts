@@ -1,11 +1,10 @@
 /** Writes the report of a checked run or history as a page. */
 
-import { mkdirSync } from "node:fs";
 import { basename, dirname } from "node:path";
 import type { CheckedPath } from "../check/check-path.js";
 import { type Diagnosis, diagnose } from "../diagnosis/violations.js";
 import { isDirectory } from "../directory/archive.js";
-import { writeOutput } from "../directory/create-run.js";
+import { createFolderOf, writeOutput } from "../directory/create-run.js";
 import { readNodeLogs } from "../directory/node-logs.js";
 import { readSurroundings } from "../directory/page-surroundings.js";
 import { readMessages, readTraces } from "../directory/run-directory.js";
@@ -21,7 +20,7 @@ export async function writeReport(
   const isRun = path !== "-" && isDirectory(path);
   const messages = isRun ? readMessages(path) : [];
   const diagnosis = result.diagnosis ?? diagnose({ ...result, messages });
-  mkdirSync(dirname(file), { recursive: true });
+  createFolderOf(file);
 
   const page = await renderReport({
     ...result,

@@ -1,16 +1,19 @@
 import {
+  cpSync,
   existsSync,
   mkdirSync,
   readdirSync,
   readFileSync,
+  rmdirSync,
   symlinkSync,
   utimesSync,
   writeFileSync,
 } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
+import { holdNamedFolders } from "../../src/cleanup/used-folders.js";
 import { listResultFacts, writeResultFacts } from "../../src/directory/result-facts.js";
-import { freshDir, kvtestHere } from "../cli/kvtest.js";
+import { freshDir, kvtestHere, repoRoot } from "../cli/kvtest.js";
 
 const id = (day: number): string => `2020010${day}-000000-suite`;
 
@@ -22,7 +25,8 @@ function createResults(): string {
     writeFileSync(join(dir, path), text);
   };
   for (const day of [1, 2, 3, 4, 5, 6, 7, 8]) {
-    add(`runs/${id(day)}/results.jsonl`);
+    const header = { kind: "header", version: "1.1.0", startedAt: "2020-01-01T00:00:00Z", seed: 1 };
+    add(`runs/${id(day)}/results.jsonl`, JSON.stringify({ ...header, dir: `runs/${id(day)}` }));
     const defects = day === 2 || day === 3 ? [{ name: "hang", isKnown: true }] : [];
     const facts = {
       name: "gate",
@@ -68,6 +72,80 @@ test("clean keeps what is recent, the latest result, a known defect, a baseline 
   expect(existsSync(join(dir, "outside/file"))).toBe(true);
   expect(listResultFacts(out)).toHaveLength(8);
   expect(readFileSync(join(out, "index.html"), "utf8")).not.toContain(`href="./${id(1)}`);
+});
+
+const listRemoved = async (dir: string): Promise<readonly string[]> =>
+  (await kvtestHere(["clean", "--older-than", "0"], dir)).stdout.match(/(?<=^remove +)\S+/gm) ?? [];
+
+/** What releases have stored, each in a directory of all runs. */
+const STORED = ["format-1", "format-2"].flatMap((format) =>
+  ["run", "suite", "sweep"].map((kind) => join(format, kind)),
+);
+
+test.each(STORED)(
+  "the stored %s is removed, unless the user has made it their own",
+  async (kind) => {
+    const stored = join(repoRoot, "test/stored", kind);
+    const name = readdirSync(stored).find((one) => /^\d/.test(one))!;
+    const tryWith = (folder: string, added?: string): Promise<readonly string[]> => {
+      const dir = freshDir();
+      cpSync(join(stored, name), join(dir, "runs", folder), { recursive: true });
+      if (added !== undefined) cpSync(import.meta.filename, join(dir, "runs", folder, added));
+      for (const path of readdirSync(dir, { recursive: true, encoding: "utf8" })) {
+        utimesSync(join(dir, path), 0, 0);
+      }
+      return listRemoved(dir);
+    };
+
+    expect(await tryWith(name)).toEqual([name]);
+    for (const renamed of [`${name}-keep`, `${name}-2`, name.replace(/^\d{4}/, "1999")]) {
+      expect(await tryWith(renamed)).toEqual([]);
+    }
+    for (const added of ["notes.md", "my-notes/first.md"]) {
+      expect(await tryWith(name, added)).toEqual([]);
+    }
+  },
+);
+
+test.each([
+  ["20200101-000000", "config.json", '{"id":"20200101-000000","threads":8}'],
+  ["20200101-000000-suite", "results.jsonl", '{"requestsPerSecond":9000}'],
+  ["20200101-000000-sweep-merged", "sweep.json", '{"format":1,"command":"make"}'],
+  ["20200101-000000", "clusters/1.csv", ""],
+])("the folder %s of another tool stays with its %s", async (folder, name, text) => {
+  const dir = freshDir();
+  const file = join(dir, "runs", folder, name);
+  mkdirSync(dirname(file), { recursive: true });
+  writeFileSync(file, text);
+  utimesSync(file, 0, 0);
+  expect(await listRemoved(dir)).toEqual([]);
+});
+
+test.runIf(process.platform === "linux").each(["", "/hang", "/results.jsonl"])(
+  "a result stays while a command runs that has named it, as RUN%s",
+  async (rest) => {
+    const dir = createResults();
+    const release = holdNamedFolders(["run", `--like=${join(dir, "runs", id(1))}${rest}`]);
+    const meanwhile = await listRemoved(dir);
+    release();
+    expect([meanwhile, await listRemoved(dir)]).toEqual([[2, 6].map(id), [1, 2, 6].map(id)]);
+  },
+);
+
+test("a removal that cannot write the history has made room for it, and a later one finishes", async () => {
+  const dir = createResults();
+  const out = join(dir, "runs");
+  const page = join(out, id(1), "suite.html");
+  writeFileSync(page, "a large page");
+  utimesSync(page, 0, 0);
+
+  mkdirSync(join(out, "removed.jsonl"));
+  expect((await kvtestHere(["clean", "--yes"], dir)).exitCode).not.toBe(0);
+  expect(existsSync(page)).toBe(false);
+
+  rmdirSync(join(out, "removed.jsonl"));
+  expect((await kvtestHere(["clean", "--yes"], dir)).exitCode).toBe(0);
+  expect([existsSync(join(out, id(1))), listResultFacts(out).length]).toEqual([false, 8]);
 });
 
 test.each([

@@ -47,11 +47,6 @@ export function writeProject(
 
   const source = findNpmSource(dir);
   if (source === null) {
-    // The folder of the results ignores itself, so that no file of the project changes.
-    if (!existsSync(join(dir, "runs"))) {
-      mkdirSync(join(dir, "runs"));
-      writeFileSync(join(dir, "runs/.gitignore"), "*\n");
-    }
     return { done, next: workflow === null ? [] : [`git add ${SUITE} ${WORKFLOW}`] };
   }
 
