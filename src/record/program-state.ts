@@ -5,18 +5,26 @@ import { existsSync, lstatSync, readdirSync, readFileSync, readlinkSync, statSyn
 import { hostname } from "node:os";
 import { dirname, join, relative, resolve } from "node:path";
 import { attempt, partition } from "es-toolkit";
-import { execaSync } from "execa";
 import * as z from "zod";
+import { findImageId, listImages } from "../cluster/container/container-image.js";
 import type { ConfiguredDatabase } from "../core/database.js";
 import { RUN_FILES } from "../directory/files.js";
+import { askGit, isRepository } from "../directory/git.js";
 import { stampFile } from "../directory/programs.js";
 import { RESULTS_FILE } from "./records.js";
+import { SKIPPED_FOLDER, surveyFolder } from "./repositories.js";
 
 const digests = z.record(z.string(), z.string());
 
 export const programStateSchema = z.object({
   /** The commit of the working directory; null: not a Git repository. */
   commit: z.string().nullable(),
+  /** The commits of its submodules and nested clones, by their paths. */
+  nested: digests.optional(),
+  /** The container images of the nodes, by their names. As with `programs`, each checkout may have built its own. */
+  images: digests.optional(),
+  /** The digests that a registry has for those images. They are the same on every machine. */
+  pulled: digests.optional(),
   /**
    * Digests of the source files that the commit does not describe, by their paths from the working
    * directory.
@@ -44,9 +52,6 @@ export type ProgramState = Readonly<z.output<typeof programStateSchema>>;
 /** A file that git does not track counts only if it looks like source, since it may be a log. */
 const SOURCE =
   /\.([cm]?[jt]sx?|py|rb|go|rs|c|cc|cpp|h|hpp|java|kt|scala|clj|exs?|erl|hs|ml|cs|zig|lua|php|sh|sql|ya?ml|toml|conf)$/;
-const SKIPPED_FOLDER = /^(\..*|.*-walks|node_modules|runs|target|__pycache__)$/;
-/** Outside of a repository the working directory may be anything, such as a home directory. */
-const FOLDERS_MAX = 500;
 
 /** A store gets its options from such files, so one that appears or vanishes is a change. */
 const OPTIONS = /(?:^|\/)\.env(?:\.\w+)?$|\.(?:env|json|ini|cfg|properties)$/;
@@ -65,36 +70,31 @@ export function readProgramState(
   results: readonly string[] = [],
   seen: readonly string[] = [],
 ): ProgramState {
-  const commit = git(".", "rev-parse", "HEAD");
-  const list = (...args: readonly string[]): readonly string[] =>
-    git(".", ...args)
-      ?.split("\0")
-      .filter(Boolean) ?? [];
+  const commit = askGit(".", "rev-parse", "HEAD");
+  const isResult = (path: string): boolean =>
+    results.some(
+      (dir) => resolve(path).startsWith(join(resolve(dir), "/")) && resolve(dir) !== process.cwd(),
+    );
+  const survey = surveyFolder(".", (folder) => isResult(folder) || isInResults(folder));
 
   // The programs of the reference store are part of kvtest, so no file of the user belongs to them.
   const isPartOfKvtest = databases.every((database) => database.listFiles === undefined);
-  let uncommitted: readonly string[];
-  if (isPartOfKvtest) uncommitted = [];
-  else if (commit === null) uncommitted = listFiles(".");
-  else uncommitted = list("ls-files", "-z", "--others", "--exclude-standard");
+  const uncommitted = isPartOfKvtest ? [] : survey.untracked;
+  const ignored = isPartOfKvtest ? [] : survey.ignored;
 
   const isOfStore = (file: string): boolean => {
-    const folders = file.split("/").slice(0, -1);
-    const isResult = results.some(
-      (dir) => resolve(file).startsWith(join(resolve(dir), "/")) && resolve(dir) !== process.cwd(),
-    );
-    return !isResult && !folders.some((name) => SKIPPED_FOLDER.test(name));
+    // The name of a folder says nothing about a repository within it.
+    const repository = findNested(survey.nested, file) ?? ".";
+    const folders = relative(repository, file).split("/").slice(0, -1);
+    return !isResult(file) && !folders.some((name) => SKIPPED_FOLDER.test(name));
   };
   const sources = [
     ...(isFile(suite) ? [relative(".", suite)] : []),
-    ...(commit === null ? [] : listChangedFiles(".")),
+    ...survey.changed.filter((file) => !isPartOfKvtest || !findNested(survey.nested, file)),
     ...uncommitted.filter((file) => isOfStore(file) && SOURCE.test(file)),
   ];
 
-  // Git ignores `.env` and what was built. Only the top of an ignored folder is known to be small.
-  const ignored = isPartOfKvtest
-    ? []
-    : list("ls-files", "-z", "--others", "--ignored", "--exclude-standard", "--directory");
+  // Git ignores `.env` and what was built.
   const others = [...uncommitted, ...ignored]
     .filter((file) => isOfStore(file) && !REPORT.test(file) && !sources.includes(file))
     .filter((file) => !isInResults(file) && lstatSync(file, { throwIfNoEntry: false })?.isFile());
@@ -104,8 +104,14 @@ export function readProgramState(
   const programs = databases.flatMap((database) => database.listFiles?.() ?? []).filter(isFile);
   const digestAll = (files: readonly string[]) =>
     Object.fromEntries(files.toSorted().map((file) => [file, digest(file)]));
+  const images = isPartOfKvtest ? [] : listImages();
   return {
     commit,
+    nested: isPartOfKvtest ? {} : survey.nested,
+    images: Object.fromEntries(images.map(({ name, id }) => [name, id])),
+    pulled: Object.fromEntries(
+      images.flatMap(({ name, digest }) => (digest ? [[name, digest]] : [])),
+    ),
     sources: digestAll(sources),
     programs: digestAll(programs),
     inputs: {
@@ -118,6 +124,10 @@ export function readProgramState(
     folder: process.cwd(),
   };
 }
+
+/** The innermost of these repositories that has the file. */
+const findNested = (nested: Digests | undefined, file: string): string | undefined =>
+  Object.keys(nested ?? {}).findLast((folder) => file.startsWith(`${folder}/`));
 
 /** Whether the file is in the folder of a run or a search, whichever `--out` that had. */
 function isInResults(file: string): boolean {
@@ -162,9 +172,17 @@ const listEdited = (a: Digests = {}, b: Digests = {}): readonly string[] =>
 const describeChange = ([file]: readonly string[]): string | null =>
   file === undefined ? null : `${file} has changed`;
 
+/** Lists the images that differ, with the word that tells them from files. */
+const listOtherImages = (a?: Digests, b?: Digests): readonly string[] =>
+  listEdited(a, b).map((name) => `the image ${name}`);
+
 const compareSources = (a: ProgramState, b: ProgramState): string | null =>
   a.commit === b.commit
-    ? describeChange(listDifferent(a.sources, b.sources))
+    ? describeChange([
+        ...listEdited(a.nested, b.nested),
+        ...listDifferent(a.sources, b.sources),
+        ...listOtherImages(a.pulled, b.pulled),
+      ])
     : `commit ${shortCommit(a.commit)}, not ${shortCommit(b.commit)}`;
 
 /** How the programs of two parts of a search differ, in words; null: they are the same program. */
@@ -172,7 +190,12 @@ export function compareParts(a: ProgramState, b: ProgramState): string | null {
   const edited = listEdited(a.inputs, b.inputs);
   // Other checkouts have built their own programs, but must have had the same options.
   const changed = isSameCheckout(a, b)
-    ? [...listDifferent(a.programs, b.programs), ...listEdited(a.running, b.running), ...edited]
+    ? [
+        ...listDifferent(a.programs, b.programs),
+        ...listEdited(a.running, b.running),
+        ...listOtherImages(a.images, b.images),
+        ...edited,
+      ]
     : edited.filter((file) => OPTIONS.test(file));
   return compareSources(a, b) ?? describeChange(changed);
 }
@@ -183,6 +206,7 @@ export function findChangeBeforeGoingOn(then: ProgramState, now: ProgramState): 
   const options = then.inputs && now.inputs ? listDifferent(then.inputs, now.inputs) : [];
   const changed = [
     ...(then.host === now.host ? listDifferent(then.programs, now.programs) : []),
+    ...(then.host === now.host ? listOtherImages(then.images, now.images) : []),
     ...listEdited(then.inputs, now.inputs),
     ...options.filter((file) => OPTIONS.test(file) && !outputs.includes(file)),
     ...listRebuilt(then),
@@ -209,7 +233,10 @@ export function findChangeSince(state: ProgramState): string | null {
   const files = Object.entries({ ...state.sources, ...(isOwn ? state.programs : {}) });
   for (const [file, recorded] of files) {
     const current = digest(resolve(folder, file));
-    const mayBeMissing = !isInPlace || !Object.hasOwn(state.sources, file);
+    // A job that only merges need not fetch the submodules and clones of the others.
+    const repository = findNested(state.nested, file);
+    const isFetched = repository === undefined || isRepository(resolve(folder, repository));
+    const mayBeMissing = !isInPlace || !isFetched || !Object.hasOwn(state.sources, file);
     if (current !== recorded && !(current === MISSING && mayBeMissing)) {
       return `${file} has changed`;
     }
@@ -218,48 +245,43 @@ export function findChangeSince(state: ProgramState): string | null {
   const inputs = Object.entries(isOwn ? (state.inputs ?? {}) : {})
     .filter(([file, recorded]) => ![recorded, MISSING].includes(digestInput(resolve(folder, file))))
     .map(([file]) => file);
-  const change = describeChange([...inputs, ...(isOwn ? listRebuilt(state) : [])]);
-  if (change !== null || state.commit === null) return change;
+  const rebuilt = isOwn ? [...listRebuilt(state), ...listReplacedImages(state)] : [];
+  const change = describeChange([...inputs, ...rebuilt]);
+  const hasRepository = state.commit !== null || Object.keys(state.nested ?? {}).length > 0;
+  if (change !== null || !hasRepository) return change;
 
   // The folder comes from a file that anyone may have written, and git can start programs there.
   if (!`${process.cwd()}/`.startsWith(join(resolve(folder), "/"))) {
     return `they were not compared with their repository; merge them in ${folder}`;
   }
 
-  const commit = git(folder, "rev-parse", "HEAD");
-  if (commit === null) return null;
-  if (commit !== state.commit) {
+  const commit = askGit(folder, "rev-parse", "HEAD");
+  if (commit !== null && state.commit !== null && commit !== state.commit) {
     return `it tested commit ${shortCommit(state.commit)}, and this is ${shortCommit(commit)}`;
   }
-  const edited = listChangedFiles(folder).find((file) => !Object.hasOwn(state.sources, file));
-  return edited === undefined ? null : `${edited} has changed`;
+  const { nested, changed } = surveyFolder(folder, isInResults);
+  // Only the repositories that the results have recorded can be compared.
+  const isComparable = (file: string): boolean => {
+    const repository = findNested(nested, file);
+    return repository === undefined
+      ? state.commit !== null
+      : Object.hasOwn(state.nested ?? {}, repository);
+  };
+  const edited = changed.filter(
+    (file) => isComparable(file) && !Object.hasOwn(state.sources, file),
+  );
+  return describeChange([...listEdited(state.nested, nested), ...edited]);
+}
+
+/** The images whose names now stand for others. Without an engine, none is known to. */
+function listReplacedImages({ images = {} }: ProgramState): readonly string[] {
+  const present = Object.entries(images).map(
+    ([name, id]) => [name, findImageId(name) ?? id] as const,
+  );
+  return listOtherImages(images, Object.fromEntries(present));
 }
 
 const shortCommit = (commit: string | null): string => commit?.slice(0, 10) ?? "unknown";
-
-/** Tracked files that differ from the commit, except for results and pages. */
-function listChangedFiles(folder: string): readonly string[] {
-  const root = git(folder, "rev-parse", "--show-cdup") ?? "";
-  const files =
-    git(folder, "diff", "-z", "--name-only", "--no-relative", "HEAD")?.split("\0") ?? [];
-  return files
-    .filter((file) => file !== "" && !/\.(jsonl|html)$/.test(file))
-    .map((file) => relative(folder, join(folder, root, file)));
-}
-
-function listFiles(root: string): readonly string[] {
-  const folders: string[] = [root];
-  const files: string[] = [];
-  for (const folder of folders) {
-    for (const entry of attempt(() => readdirSync(folder, { withFileTypes: true }))[1] ?? []) {
-      const path = join(folder, entry.name);
-      if (entry.isFile()) files.push(path);
-      const isSearched = entry.isDirectory() && !SKIPPED_FOLDER.test(entry.name);
-      if (isSearched && folders.length < FOLDERS_MAX) folders.push(path);
-    }
-  }
-  return files;
-}
 
 const MISSING = "missing";
 const isFile = (file: string): boolean => attempt(() => statSync(file).isFile())[1] === true;
@@ -272,6 +294,3 @@ const digestInput = (file: string): string =>
   (attempt(() => statSync(file).size)[1] ?? 0) > DIGESTED_BYTES_MAX
     ? (stampFile(file) ?? MISSING)
     : digest(file);
-
-const git = (cwd: string, ...args: readonly string[]): string | null =>
-  attempt(() => execaSync("git", args, { cwd }).stdout)[1];

@@ -13,7 +13,8 @@ import { createHash, randomUUID } from "node:crypto";
 import { chmodSync, existsSync, lstatSync, mkdirSync, readlinkSync, renameSync } from "node:fs";
 import { homedir } from "node:os";
 import { dirname, join, relative } from "node:path";
-import { execa } from "execa";
+import { attempt } from "es-toolkit";
+import { execa, execaSync } from "execa";
 import { errorMessage } from "../../../checker/base/text.js";
 import { runAtEnd } from "../../../nemesis/host/run-at-end.js";
 import { findExecutable } from "../../../nemesis/host/run-program.js";
@@ -28,6 +29,8 @@ export interface ContainerImage extends ImageConfig {
   readonly name: string;
   /** Identifies the content of the image, in 64 hexadecimal digits. */
   readonly id: string;
+  /** The digest under which a registry has it. An image that was built here has none. */
+  readonly digest?: string;
   /** The environment that the image sets for its programs, without PATH. */
   readonly env: { readonly [name: string]: string };
   /** The directories of its PATH. */
@@ -121,7 +124,7 @@ const END_PAUSE = `for file in $(grep -lzx "${ENGINE_MARKER}=$${ENGINE_MARKER}" 
 done`;
 
 /** Runs `work`, and arranges that no process of the engine is left when kvtest has ended. */
-function withEngine<T>(work: () => Promise<T>): Promise<T> {
+function withEngine<T>(work: () => T): T {
   if (process.env[ENGINE_MARKER] === undefined && process.platform !== "win32") {
     process.env[ENGINE_MARKER] = randomUUID();
     runAtEnd(END_PAUSE);
@@ -180,7 +183,7 @@ async function copyImage(
   say: (text: string) => void,
   engines?: readonly string[],
 ): Promise<ContainerImage> {
-  const { engine, Id, Architecture, Config } = await findImage(
+  const { engine, Id, RepoDigests, Architecture, Config } = await findImage(
     name,
     say,
     engines ?? requireEngines(name),
@@ -208,6 +211,8 @@ async function copyImage(
   return {
     name,
     id,
+    // podman also gives a digest to what it has built, and puts that under the name localhost.
+    digest: RepoDigests?.find((one) => !one.startsWith("localhost/"))?.replace(/^.*@/, ""),
     env,
     path: path.split(":"),
     root,
@@ -257,6 +262,7 @@ async function cacheFiles(
 /** What `docker image inspect` and `podman image inspect` print. */
 interface InspectedImage {
   readonly Id: string;
+  readonly RepoDigests?: readonly string[] | null;
   readonly Architecture: string;
   readonly Config: {
     readonly Env?: readonly string[] | null;
@@ -295,6 +301,21 @@ async function findImage(
     }
   }
   throw new ProgramError(`${name} cannot be pulled: ${problems.join("; ")}`);
+}
+
+/** The ID of the image that has this name now, or null if no engine has one. It pulls nothing. */
+export function findImageId(name: string): string | null {
+  // The name may come from a file of results, and must not become an option.
+  if (name.startsWith("-")) return null;
+
+  for (const engine of CONTAINER_ENGINES) {
+    const [, image] = attempt(() => {
+      const { stdout } = withEngine(() => execaSync(engine, ["image", "inspect", name]));
+      return (JSON.parse(stdout) as readonly InspectedImage[])[0];
+    });
+    if (image) return image.Id.replace(/^sha256:/, "");
+  }
+  return null;
 }
 
 function requireEngines(name: string): readonly string[] {
