@@ -1,7 +1,9 @@
 /** Formats the results of a suite for GitHub Actions: as annotations, and as a job summary. */
 
+import { relative } from "node:path";
 import type { SuiteTest } from "../config/suite.js";
 import { escapeInvisible } from "../diagnosis/format.js";
+import { findRepository } from "../directory/git.js";
 import { listKnownNotices, listNotices, type Notice } from "./notices.js";
 import type { TestResult } from "./test-result.js";
 
@@ -13,9 +15,13 @@ export function formatAnnotations(
   results: readonly TestResult[],
   { file, tests }: { readonly file: string; readonly tests: readonly Pick<SuiteTest, "line">[] },
 ): readonly string[] {
+  // GitHub expects a path from the top of the repository, whichever folder the step works in.
+  const top = findRepository(".") ?? process.env["GITHUB_WORKSPACE"] ?? ".";
+  const path = relative(top, file);
+
   return results.flatMap(({ name, index, flaky, attempts }) => {
     const line = tests[index]?.line ?? null;
-    const place = `file=${escapeProperty(file)}${line === null ? "" : `,line=${line}`}`;
+    const place = `file=${escapeProperty(path)}${line === null ? "" : `,line=${line}`}`;
     const annotate = (level: string, title: string, lines: readonly string[]): string =>
       `::${level} ${place},title=${escapeProperty(`kvtest: ${title}`)}::${escapeMessage(lines.join("\n"))}`;
 

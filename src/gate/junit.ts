@@ -6,7 +6,7 @@ import { listKnownNotices, listNotices, type Notice } from "./notices.js";
 import { type Attempt, listLogged, type TestResult } from "./test-result.js";
 
 /**
- * Most servers show only one failure of a test case, so a test with several defects gets a case for each.
+ * Most servers show only one failure of a test case, so each defect gets a case of its own.
  * Earlier attempts are written as `flakyFailure` or `rerunFailure`, like Maven Surefire does.
  * A known defect that has shown is a skipped case.
  * `skipped` has the names of the tests or trials that did not run. `describe` gives the output of a test.
@@ -56,11 +56,11 @@ interface TestCase {
 
 function listTestCases(result: TestResult): readonly TestCase[] {
   const notices = listNotices(result.attempts.at(-1)!);
-  if (notices.length <= 1) {
-    return [{ name: result.name, result, notice: notices[0] ?? null, isFirst: true }];
-  }
+  if (notices.length === 0) return [{ name: result.name, result, notice: null, isFirst: true }];
+
+  // GitLab tells new failures from those of the base branch by their names.
   return notices.map((notice, place) => ({
-    name: `${result.name}: ${notice.defect}`,
+    name: notice.defect === null ? result.name : `${result.name}: ${notice.defect}`,
     result,
     notice,
     isFirst: place === 0,

@@ -210,6 +210,14 @@ describe("a test with two defects", () => {
     ]);
   });
 
+  test("names the case of JUnit by its defect, also if it has only one", () => {
+    const names = defects.map((defect) => {
+      const alone = result({ ...failure, attempts: [attempt({ ...failure, defects: [defect] })] });
+      return /<testcase .*? name="(.*?)"/.exec(formatJunit("suite", [alone], () => ""))![1];
+    });
+    expect(names).toEqual(["calm: lost-writes", "calm: hang"]);
+  });
+
   test("gets a failed case of JUnit for each, and its time counts once", () => {
     const xml = formatJunit("suite", [failed], () => "");
     expect(xml).toContain('tests="2" failures="2" errors="0" skipped="0" time="1.500"');
