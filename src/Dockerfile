@@ -5,7 +5,7 @@
 FROM node:22-trixie-slim
 
 RUN apt-get update \
-    && apt-get install -y --no-install-recommends ca-certificates curl faketime iproute2 nftables procps python3 tini \
+    && apt-get install -y --no-install-recommends ca-certificates curl faketime git iproute2 nftables procps python3 strace tini \
     && rm -rf /var/lib/apt/lists/* \
     && mkdir -m 1777 /var/tmp/home \
     && ln -s /opt/kvtest/dist/src/cli/main.js /usr/local/bin/kvtest

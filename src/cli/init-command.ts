@@ -16,6 +16,7 @@ import { withOptions } from "../config/options.js";
 import { SUITE_FILES } from "../config/read-file.js";
 import { requireResolved, resolveTest } from "../config/resolve-test.js";
 import { findStatedFailover } from "../core/database.js";
+import { KVTEST } from "../core/own-command.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import { HIDDEN, hideInMessage } from "../core/secrets.js";
 import { listNestedComposeFiles } from "../database/compose/compose.js";
@@ -40,6 +41,7 @@ import {
   usesPeers,
 } from "../setup/init/draft.js";
 import {
+  ARCHIVE,
   chooseRunDefaults,
   describeOpen,
   formatBuiltInSuite,
@@ -50,7 +52,6 @@ import {
   listSteps,
   OPEN,
   SNAPSHOT_STEP,
-  SOURCE_VARIABLE,
 } from "../setup/init/files.js";
 import { learnReplies, UnacknowledgedWrites } from "../setup/init/learn.js";
 import { measureFailoverOf } from "../setup/init/measure-failover.js";
@@ -179,14 +180,14 @@ In a terminal it asks for what is missing. An earlier suite is renamed.`,
 
       const commands = [
         ...(dir === "." ? [] : [`cd ${quoteArgument(dir)}`]),
-        `npx kvtest run --nemesis ${await chooseFirstFaults(dir)}`,
-        "npx kvtest ci",
+        `${KVTEST} run --nemesis ${await chooseFirstFaults(dir)}`,
+        `${KVTEST} ci`,
         ...(sweep === null ? [] : [sweep]),
         ...written.next,
       ];
       if (flags.workflow && !usesNpm) {
         commands.push(
-          `for the workflow: edit the lines marked CHANGE, upload the archive that \`npm pack\` made of kvtest, and put its URL into the variable ${SOURCE_VARIABLE} of your GitHub repository`,
+          `for the workflow: edit the lines marked CHANGE, copy the archive that \`npm pack\` made of kvtest to ${ARCHIVE}, and git add --force ${ARCHIVE}`,
         );
       }
       const nextSteps = [...next, ...commands].map((step) => `  ${step}\n`);
@@ -355,7 +356,7 @@ async function describeOwnStore(dir: string, givenFlags: InitFlags) {
   const { learned, survey, facts, open } = await tryDraft().catch((error: unknown) => {
     // The flags cannot say everything, and the message names fields of the file.
     if (error instanceof UsageError) {
-      const correct = `save this as ${SUITE}, correct it and run npx kvtest doctor.`;
+      const correct = `save this as ${SUITE}, correct it and run ${KVTEST} doctor.`;
       const advice =
         error instanceof UnacknowledgedWrites
           ? `The logs of the nodes may say why the writes fail.\nIf the cause is in how the nodes are started, ${correct}`
@@ -423,7 +424,7 @@ async function describeOwnStore(dir: string, givenFlags: InitFlags) {
     return hasNews ? { suite: format(failover, working), lacksOperation } : undefined;
   };
 
-  const completeOpen = `complete the line of ${SUITE} that is marked ${OPEN}, and try it with npx kvtest doctor`;
+  const completeOpen = `complete the line of ${SUITE} that is marked ${OPEN}, and try it with ${KVTEST} doctor`;
   return {
     suite: format(definition.failover, []),
     complete: open === null ? complete : null,

@@ -92,8 +92,11 @@ test("kvtest init --db writes a suite that needs no changes", async () => {
   );
   const workflow = readFileSync(join(dir, ".github/workflows/kvtest.yml"), "utf8");
   expect(workflow).toContain("apt-get install -y redis-server\n");
+  expect(workflow).toContain("iproute2 nftables strace faketime\n");
+  // A pull request from a fork gets no variables.
+  expect(workflow).not.toContain("vars.");
   expect(workflow).toMatch(
-    /sysctl -w kernel.apparmor_restrict_unprivileged_userns=0\n[^]*--global "\$\{KVTEST_PACKAGE:.* @redis\/client\n[^]*- run: kvtest ci/,
+    /sysctl -w kernel.apparmor_restrict_unprivileged_userns=0\n[^]*--global \.\/\.github\/kvtest\.tgz @redis\/client .*\n[^]*- run: kvtest ci/,
   );
   expect((await kvtestHere(["ci", "--list"], dir)).stdout).toMatch(
     /^the search\n.*  usual\n.*  bulk\n/s,

@@ -19,18 +19,20 @@ test.runIf(HAS_NAMESPACES).each([
   {
     how: "globally",
     line: /^npm pack.*--global.*$/m,
-    step: /^npm install --global "\$\{KVTEST_PACKAGE:.*\}"$/,
-    files: FILES,
+    step: /^npm install --global \.\/\.github\/kvtest\.tgz$/,
+    kvtest: "kvtest",
+    files: [...FILES, ".github/kvtest.tgz"],
   },
   {
     how: "in the project",
     line: /^npm pack.*\n.*npm install.*$/m,
     step: /^npm ci$/,
+    kvtest: "npx --no-install kvtest",
     files: [...FILES, "kvtest-1.2.0.tgz", "package-lock.json", "package.json"],
   },
 ])(
   "installed $how, the workflow of init passes in a fresh clone, without the folder of kvtest",
-  async ({ how, line, step, files }) => {
+  async ({ how, line, step, kvtest, files }) => {
     const home = freshDir();
     const [source, store] = [join(home, "kvtest"), join(home, "my-store")];
     // A copy without scripts: they would build again while other tests use the build.
@@ -67,12 +69,14 @@ test.runIf(HAS_NAMESPACES).each([
     await shell(`cd kvtest
     ${install}
     cp kvtest-1.2.0.tgz ~ && cd ~/my-store
-    npx kvtest init --nodes 1 --start "node store.mjs {host} {port} {ports.peers}" --write "curl localhost/set -d '{\\"key\\":\\"a\\",\\"value\\":\\"b\\"}'" --read "curl localhost/get?key=a"
+    ${kvtest} init --nodes 1 --start "node store.mjs {host} {port} {ports.peers}" --write "curl localhost/set -d '{\\"key\\":\\"a\\",\\"value\\":\\"b\\"}'" --read "curl localhost/get?key=a"
     # All trials would take minutes, and this store keeps its data in memory.
     sed -i 's/^run: { /&trials: no fault, /; s/rate: [0-9]*/rate: 100/' kvtest.config.yaml
-    git init --quiet && git add . && git -c user.name=user -c user.email=user@example.com commit --quiet -m store
+    git init --quiet
+    ${how === "globally" ? "cp ~/kvtest-1.2.0.tgz .github/kvtest.tgz && git add --force .github/kvtest.tgz" : ""}
+    git add . && git -c user.name=user -c user.email=user@example.com commit --quiet -m store
     git clone --quiet . ../elsewhere/clone
-    cd .. && rm -rf kvtest my-store global`);
+    cd .. && rm -rf kvtest my-store global .local`);
     expect((await shell("git -C elsewhere/clone ls-files")).split("\n")).toEqual(files.toSorted());
 
     const text = readFileSync(join(home, "elsewhere/clone/.github/workflows/kvtest.yml"), "utf8");
@@ -85,14 +89,10 @@ test.runIf(HAS_NAMESPACES).each([
       expect.stringContaining("kvtest ci"),
       expect.stringContaining("logs-may-have-secrets"),
     ]);
-    await shell(
-      ["cd elsewhere/clone", "KVTEST_PACKAGE=~/kvtest-1.2.0.tgz", ...commands].join("\n"),
-    );
+    await shell(["cd elsewhere/clone", ...commands].join("\n"));
     expect(readFileSync(join(home, "elsewhere/clone/kvtest.xml"), "utf8")).toContain(
       'failures="0"',
     );
-    expect(await shell("cd elsewhere/clone && git status --porcelain")).toBe(
-      how === "in the project" ? "?? kvtest.xml" : "?? kvtest.xml\n?? runs/",
-    );
+    expect(await shell("cd elsewhere/clone && git status --porcelain")).toBe("?? kvtest.xml");
   },
 );

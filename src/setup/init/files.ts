@@ -24,7 +24,7 @@ export const formatSchemaLine = (path: string): string =>
 export const formatBuiltInSuite = (
   name: string,
   database: KnownDatabase,
-): string => `# What ${name} must guarantee under faults. Run it with \`npx kvtest ci\`.
+): string => `# What ${name} must guarantee under faults. Run it with \`kvtest ci\`.
 database: ${name}
 
 # Settings for \`run: { set: name=value }\`, the default first:
@@ -44,16 +44,15 @@ const ABOUT_SNAPSHOTS = `  # If it takes snapshots or compacts a log, lower its 
 export const SNAPSHOT_STEP =
   "if the store takes snapshots, lower its threshold to at most 100 writes, and state that as writesUntilSnapshot";
 
-const UNPROVEN = "Not seen to work. Correct it, and try it with npx kvtest run --nemesis NAME:";
+const UNPROVEN = "Not seen to work. Correct it, and try it with kvtest run --nemesis NAME:";
 
-const ABOUT_TRIALS = `# To leave a mix out of \`kvtest ci\`, add to run: trials: [all, not bulk]. \`npx kvtest ci --list\` names them.
+const ABOUT_TRIALS = `# To leave a mix out of \`kvtest ci\`, add to run: trials: [all, not bulk]. \`kvtest ci --list\` names them.
 `;
 
 /** A comment above each field of a definition, in the order of the file. */
 const COMMENTS: { readonly [field in keyof DatabaseDefinition]?: string } = {
   name: "",
-  compose:
-    "Its services are the nodes. Its variables are settings: npx kvtest sweep --set NAME=1..3",
+  compose: "Its services are the nodes. Its variables are settings: kvtest sweep --set NAME=1..3",
   start:
     "Runs once for each node. {data} survives restarts; the output is in logs/ of the run directory.",
   port: "",
@@ -185,8 +184,8 @@ export function formatOwnSuite(
     learned.survives === undefined ? ABOUT_POWER : "",
     learned.writesUntilSnapshot === undefined ? ABOUT_SNAPSHOTS : "",
   ];
-  return `# \`npx kvtest run\` tests this database, and \`npx kvtest ci\` searches it for bugs. After a change: \`npx kvtest doctor\`.
-# All fields: reference/fields.md of the guide, which \`npx kvtest --help\` locates.
+  return `# \`kvtest run\` tests this database, and \`kvtest ci\` searches it for bugs. After a change: \`kvtest doctor\`.
+# All fields: reference/fields.md of the guide, which \`kvtest --help\` locates.
 database:
 ${lines.map((line) => `  ${line}\n`).join("")}${offers.join("")}
 # Options of \`kvtest run\`, for all commands. rate: operations per second. timeout: how long a client waits for a reply.
@@ -216,11 +215,18 @@ interface WorkflowSteps {
   readonly secrets?: readonly string[];
 }
 
+/** A store that the job starts itself can take any secret, if its nodes and its clients have the same. */
+const SECRET_OF_FORK =
+  "github.event.pull_request.head.repo.fork && format('made-up-{0}', github.run_id) || ''";
+
 /** The lines that give a step the secrets of the repository with these names. */
-const formatSecrets = (names: readonly string[]): string =>
-  names.length === 0
-    ? ""
-    : `\n        env:${names.map((name) => `\n          ${name}: \${{ secrets.${name} }}`).join("")}`;
+function formatSecrets(names: readonly string[]): string {
+  if (names.length === 0) return "";
+  const lines = names.map(
+    (name) => `\n          ${name}: \${{ secrets.${name} || ${SECRET_OF_FORK} }}`,
+  );
+  return `\n        env: # A pull request from a fork gets no secrets, and so a made-up one.${lines.join("")}`;
+}
 
 export const listOwnSteps = (definition: DatabaseDefinition): WorkflowSteps => ({
   install: ["# CHANGE: build the database, or install its dependencies."],
@@ -232,22 +238,16 @@ export function listSteps({ programs = [], packages = [] }: DatabaseDefinition):
   return { install: listWorkflowSteps(programs.map((program) => program.package)), packages };
 }
 
-/** The GitHub repository variable that locates kvtest, unless package.json lists it. */
-export const SOURCE_VARIABLE = "KVTEST_PACKAGE";
+/**
+ * Where the repository keeps kvtest, unless package.json lists it. A pull request from a fork gets no
+ * variable that could name another place, and npm 12 installs from no URL.
+ */
+export const ARCHIVE = ".github/kvtest.tgz";
 
-function listInstallLines(packages: readonly string[], usesNpm: boolean) {
-  if (usesNpm) {
-    return [
-      `- run: npm ci # CHANGE: ${["kvtest", ...packages].join(" and ")} must be in devDependencies, and the archive of kvtest in the repository`,
-    ];
-  }
-
-  const source = `"\${${SOURCE_VARIABLE}:?expected the URL of the archive of kvtest}"`;
-  return [
-    `- run: npm install --global ${[source, ...packages.map(pinLibrary)].join(" ")}`,
-    "  env:",
-    `    ${SOURCE_VARIABLE}: \${{ vars.${SOURCE_VARIABLE} }} # CHANGE: set this variable, or write the URL here`,
-  ];
+function formatInstallStep(packages: readonly string[], usesNpm: boolean): string {
+  return usesNpm
+    ? `- run: npm ci # CHANGE: ${["kvtest", ...packages].join(" and ")} must be in devDependencies, and the archive of kvtest in the repository`
+    : `- run: npm install --global ${[`./${ARCHIVE}`, ...packages.map(pinLibrary)].join(" ")} # Commit the archive that \`npm pack\` made of kvtest under this name.`;
 }
 
 /** The workflow for GitHub Actions. `usesNpm`: whether package.json lists kvtest. */
@@ -268,12 +268,12 @@ jobs:
       - uses: actions/setup-node@v7
         with:
           node-version: 24
-      - run: | # Every node gets its own network, without root.
-          sudo apt-get update && sudo apt-get install -y iproute2 nftables
+      - run: | # Faults of networks, disks and clocks need these. kvtest itself runs without root.
+          sudo apt-get update && sudo apt-get install -y iproute2 nftables strace faketime
           sudo sysctl -w kernel.apparmor_restrict_unprivileged_userns=0
       ${install.join("\n      ")}
-      ${listInstallLines(packages, usesNpm).join("\n      ")}
-      - run: ${usesNpm ? "npx " : ""}kvtest ci ${suite} --for 5m --junit kvtest.xml${formatSecrets(secrets)}
+      ${formatInstallStep(packages, usesNpm)}
+      - run: ${usesNpm ? "npx --no-install " : ""}kvtest ci ${suite} --for 5m --junit kvtest.xml${formatSecrets(secrets)}
       - run: find . -name ${RAW_LOGS_MARK} -execdir rm -rf logs ';' # If kvtest was killed, it has not hidden the secrets in these.
         if: always()
       - uses: actions/upload-artifact@v7
