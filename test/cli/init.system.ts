@@ -154,7 +154,7 @@ test.runIf(process.platform === "linux" && findExecutable("script") !== null)(
     });
     expect((await running).exitCode, output).toBe(0);
     expect(readFileSync(join(dir, ".github/workflows/kvtest.yml"), "utf8")).toContain(
-      "vars.KVTEST_PACKAGE",
+      ".github/kvtest.tgz",
     );
     expect(readDefinition(dir)).toMatchObject({
       start: { command: "node" },

@@ -48,7 +48,10 @@ async function runPage(page: string, archive: string): Promise<void> {
   const run = (command: string) =>
     execa("sh", ["-c", command], {
       cwd: project,
+      // The manual is written for an installation that the shell finds.
+      preferLocal: true,
       env: {
+        KVTEST_ON_PATH: "true",
         HOME: project,
         NO_COLOR: "1",
         GITHUB_ACTIONS: "",
