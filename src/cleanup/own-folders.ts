@@ -8,12 +8,17 @@ import { parseJson } from "../../checker/base/json.js";
 import { RAW_LOGS_MARK } from "../cluster/log-secrets.js";
 import { ANY_KVTEST } from "../core/own-command.js";
 import { SIGNATURE_FORM } from "../diagnosis/signature.js";
-import { CLUSTERS_DIR, nameBugReport, nameScript, RUN_FILES } from "../directory/files.js";
+import {
+  CLUSTERS_DIR,
+  nameBugReport,
+  nameScript,
+  RUN_FILES,
+  SWEEP_FILES,
+} from "../directory/files.js";
 import { openRegularFile } from "../directory/run-directory.js";
 import { RESULTS_FILE } from "../record/records.js";
 import { PAGE_FILES } from "../report/page-summary.js";
 import { RERUNS_FILE } from "../rerun/log-file.js";
-import { SWEEP_FILES } from "../sweep/files.js";
 import { EARLIER_BASELINE_FILE } from "../upgrade/reruns.js";
 
 /** The files in which a result has recorded the name of its folder. */

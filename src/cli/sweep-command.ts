@@ -16,9 +16,9 @@ import { quoteArgument } from "../core/quote-argument.js";
 import { escapeInvisible } from "../diagnosis/format.js";
 import { abbreviateUntested, listGaps } from "../diagnosis/outline.js";
 import { createDirectory, formatRunId } from "../directory/create-run.js";
+import { SWEEP_FILES } from "../directory/files.js";
 import { runSweep } from "../library/sweep.js";
 import { WALKING_TIME } from "../search/flags.js";
-import { SWEEP_FILES } from "../sweep/files.js";
 import {
   KEYS,
   MEASURING_TIME,

@@ -21,6 +21,14 @@ export const RUN_FILES = {
   log: "kvtest.log",
 } as const;
 
+/** The files that a sweep writes into its folder. */
+export const SWEEP_FILES = {
+  summary: "sweep.json",
+  page: "sweep.html",
+  /** The first chart of the page, with a title. */
+  chart: "chart.svg",
+} as const;
+
 /** The directory of all runs, unless `--out` names another. */
 export const DEFAULT_OUT = "runs";
 

@@ -3,11 +3,11 @@
 import { join } from "node:path";
 import type { RunObserver } from "../core/observer.js";
 import { writeFileAtomically, writeJson } from "../directory/create-run.js";
+import { SWEEP_FILES } from "../directory/files.js";
 import { createPagesAbove } from "../directory/page-links.js";
 import { updateIndex } from "../directory/update-index.js";
 import { renderSvgFile } from "../report/chart/svg-chart.js";
 import { addTitle, listSweepCharts } from "./charts.js";
-import { SWEEP_FILES } from "./files.js";
 import { renderSweep } from "./page.js";
 import type { SweepReport } from "./report.js";
 

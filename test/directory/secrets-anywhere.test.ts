@@ -2,7 +2,7 @@
 
 import { mkdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { afterAll, expect, test } from "vitest";
 import { hideSecretsInLogs, markLogs } from "../../src/cluster/log-secrets.js";
 import { previewValue } from "../../src/core/encoding.js";
