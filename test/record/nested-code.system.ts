@@ -126,6 +126,15 @@ describe("a checkout", { concurrent: false }, () => {
     ]).toEqual([null, null, ...Array<string>(3).fill("the image store:1 has changed")]);
   });
 
+  test("sees that the name of its image has come to stand for another", () => {
+    const bin = freshDir();
+    const engine = `#!/bin/sh\necho '[{"Id":"sha256:b"}]'`;
+    writeFileSync(join(bin, "docker"), engine, { mode: 0o755 });
+    vi.stubEnv("PATH", `${bin}:${process.env["PATH"]}`);
+    const changes = ["b", "a"].map((id) => findChangeSince({ ...read(), images: { store: id } }));
+    expect(changes).toEqual([null, "the image store has changed"]);
+  });
+
   test("of a pull request is named by its head, and any other merge by itself", () => {
     git("checkout", "-qb", "request");
     git("commit", "-qm", "the change", "--allow-empty");
