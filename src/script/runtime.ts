@@ -73,9 +73,11 @@ function copyProject(node) {
   const from = fs.realpathSync(node.from ?? ".");
   const leftOut = (node.without ?? []).map((name) => path.join(from, name));
 
-  // An overlay is a copy that takes no time, so it can include the folder above.
+  // An overlay is a copy that takes no time, so it can include the folder above. It would not show what is mounted within.
+  const listMounts = () => fs.readFileSync("/proc/self/mounts", "utf8").split("\n").map((line) => (line.split(" ")[1] ?? "").replaceAll("\\040", " "));
+  const hasMounts = (folder) => listMounts().some((point) => point && point !== folder && isWithin(point, folder) && !isWithin(point, DIR));
   const options = (folder) => "userxattr,lowerdir=" + folder + ",upperdir=" + upper + ",workdir=" + scratch;
-  const mount = (folder) => spawnSync("mount", ["-t", "overlay", "overlay", "-o", options(folder), locate(folder)]).status === 0;
+  const mount = (folder) => !hasMounts(folder) && spawnSync("mount", ["-t", "overlay", "overlay", "-o", options(folder), locate(folder)]).status === 0;
   const overlaid = process.env.${NETWORK.variable} && [path.dirname(PROJECT), PROJECT].find(mount);
   if (overlaid) fs.chmodSync(path.join(scratch, "work"), 0o700);
 

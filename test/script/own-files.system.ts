@@ -3,6 +3,7 @@
 import {
   copyFileSync,
   mkdirSync,
+  mkdtempSync,
   readdirSync,
   readFileSync,
   symlinkSync,
@@ -10,7 +11,8 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
-import { expect, test } from "vitest";
+import { afterAll, expect, test } from "vitest";
+import { removeTree } from "../../src/cluster/remove-tree.js";
 import { freshDir, kvtest } from "../cli/kvtest.js";
 
 const TOKEN = "9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08".repeat(3);
@@ -26,14 +28,20 @@ subscribe("http.server.request.start", ({ request }) => {
 process.argv[4] = process.env.DATA ?? (await import("node:fs")).readFileSync("options", "utf8");
 await import("./store.mjs");`;
 
+const projects: string[] = [];
+afterAll(() => projects.forEach((dir) => removeTree(dir)));
+
 /** Runs the store until it fails, and asks for a script. Without `data`, a file names the folder. */
 async function reportBug(data?: string) {
-  const dir = join(freshDir(), "project");
-  for (const folder of ["data", "../elsewhere"]) {
-    mkdirSync(join(dir, folder), { recursive: true });
-    writeFileSync(join(dir, folder, "log"), RECORD);
+  // In kvtest's own try, such a project is a mount, which an overlay of the folder above would lack.
+  const dir = mkdtempSync("/tmp/kvtest-project-");
+  projects.push(dir);
+  const elsewhere = freshDir();
+  for (const folder of [join(dir, "data"), elsewhere]) {
+    mkdirSync(folder, { recursive: true });
+    writeFileSync(join(folder, "log"), RECORD);
   }
-  symlinkSync(join(dir, "../elsewhere"), join(dir, "link"));
+  symlinkSync(elsewhere, join(dir, "link"));
   copyFileSync(join(import.meta.dirname, "../gate/planted-store.mjs"), join(dir, "store.mjs"));
   writeFileSync(join(dir, "main.mjs"), MAIN);
   writeFileSync(join(dir, "options"), join(dir, "data"));
