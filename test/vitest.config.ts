@@ -246,6 +246,12 @@ export default defineConfig(({ mode }) => ({
   test: {
     ...(SUITES[mode] ?? UNIT),
     // Vitest would pass the mode on to every program that a test starts, as the variable MODE.
-    env: { MODE: "test", ...WITHOUT_CERTIFICATES, ...(mode !== "soak" && SHORT_RUNS) },
+    // Printed commands would be spelled differently on a machine that has this clone on its PATH.
+    env: {
+      MODE: "test",
+      KVTEST_ON_PATH: "false",
+      ...WITHOUT_CERTIFICATES,
+      ...(mode !== "soak" && SHORT_RUNS),
+    },
   },
 }));
