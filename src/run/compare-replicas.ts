@@ -138,8 +138,8 @@ class AgreementWait {
     const { comparison } = this;
     if (this.#isEndless) return "changing";
     if (isDone && comparison.isAgreed()) return "agreed";
-    if (!this.#timeout.isWorthWaiting() && !comparison.isLoss && lost.length === 0)
-      return "abandoned";
+    const isGivenUp = !this.#timeout.isWorthWaiting() && !comparison.isLoss && lost.length === 0;
+    if (isGivenUp) return "abandoned";
     return comparison.hasProbed ? "stalled" : "not-replicating";
   }
 

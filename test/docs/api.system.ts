@@ -3,14 +3,14 @@
  * report of all public types, so that a change to them shows in a diff. `vitest -u` writes them.
  */
 
+import { readdirSync } from "node:fs";
 import { join } from "node:path";
+import { uniqBy } from "es-toolkit";
 import ts from "typescript";
 import { expect, test } from "vitest";
 import { databaseDefinition } from "../../src/database/definition-schema.js";
 import { repoRoot } from "../cli/kvtest.js";
 import { formatTable, readPage } from "./pages.js";
-import { readdirSync } from "node:fs";
-import { uniqBy } from "es-toolkit";
 
 const DIST = join(repoRoot, "dist");
 const ENTRY_POINTS = Object.entries({
@@ -152,7 +152,9 @@ function listFirstValues(module: string, values: readonly Export[]): readonly st
     const [purpose = ""] = found ? readDocstring(found.symbol).split(/(?<=\.)\s|:\s/) : [];
     return found ? [[linkTo(name), purpose, `[${file}](../${file})`]] : [];
   });
-  return rows.length === 0 ? [] : ["## Begin with these", formatTable(["export", "purpose", "used in"], rows)];
+  return rows.length === 0
+    ? []
+    : ["## Begin with these", formatTable(["export", "purpose", "used in"], rows)];
 }
 
 test.each(MODULES)("the reference has every export of $name", async ({ name, exports }) => {

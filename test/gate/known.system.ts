@@ -56,7 +56,10 @@ test("one command keeps the walk of a known defect, which then fails at once if 
   const dir = freshDir();
   cpSync(recorded.dir, dir, { recursive: true, verbatimSymlinks: true });
   const { stdout } = recorded;
-  const kept = await kvtestHere(/keep it +npx --no-install kvtest (.*)/.exec(stdout)![1]!.split(" "), dir);
+  const kept = await kvtestHere(
+    /keep it +npx --no-install kvtest (.*)/.exec(stdout)![1]!.split(" "),
+    dir,
+  );
   expect(kept.stdout, kept.stderr).toMatch(/^wrote kvtest-walks\/lost-writes-\w+\.json/);
 
   const first = ["--for", "0", "--jobs", "1", "--fail-fast"];

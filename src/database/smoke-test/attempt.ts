@@ -6,8 +6,8 @@
 import { isArray, type Json } from "../../../checker/base/json.js";
 import type { MicroOp } from "../../../checker/base/micro-op.js";
 import { DefiniteError } from "../definition.js";
-import { lacksValue } from "../templates/replies.js";
 import { REDIRECTS } from "../templates/http-connection.js";
+import { lacksValue } from "../templates/replies.js";
 import {
   FOLLOWER,
   isOk,
