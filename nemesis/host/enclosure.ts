@@ -27,9 +27,9 @@ import {
   resolveLinks,
 } from "./file-boundary.js";
 import { listInSandbox } from "./node-processes.js";
-import { listUserOptions } from "./privileges.js";
+import { canChangeUser, listUserOptions } from "./privileges.js";
 import { readProcessId } from "./processes.js";
-import { startDetached } from "./run-program.js";
+import { findExecutable, startDetached } from "./run-program.js";
 
 export interface EnclosureOptions {
   /** Words that come first, for example to enter a network namespace. Default: none. */
@@ -55,16 +55,17 @@ export const TIMEOUT_PROGRAM = '"$(command -v gnutimeout || echo timeout)"';
 const SET_UP = `
 read -r pid _ </proc/self/stat
 mount -n -t proc proc /proc
-set_name() {
-  if command -v hostname >/dev/null; then hostname "$1"; return; fi
-  echo "$1" >/proc/sys/kernel/hostname || lacks_program=yes
-}
-if set_name "$1" 2>/dev/null; then ${addHosts('"${2:-127.0.0.1 $1}"', '"$3"')}; fi
-[ -z "$lacks_program" ] || { echo "kvtest: the program hostname is not installed" >&2; exit 1; }
+if { hostname "$1" || echo "$1" >/proc/sys/kernel/hostname; } 2>/dev/null; then ${addHosts('"${2:-127.0.0.1 $1}"', '"$3"')}; fi
 [ -z "$4" ] || mount -n --no-canonicalize --bind /proc "$4"
 [ -z "$5" ] || mount -n --no-canonicalize -t tmpfs -o nosuid kvtest "$5"
 echo "$pid"
 exec env --ignore-signal=CHLD cat`;
+
+/** Why a sandbox would get neither its name nor its lines of /etc/hosts, or null. Only root can do without the program. */
+export const explainNoHostName = (): string | null =>
+  process.platform === "linux" && findExecutable("hostname") === null && !canChangeUser()
+    ? "each node needs a host name of its own, and the program hostname is not installed"
+    : null;
 
 /**
  * Starts a program in a sandbox. The arguments are the path of /dev/shm, the working directory and

@@ -1,5 +1,6 @@
 /** Starts the nodes of a definition. */
 
+import { explainNoHostName } from "../../nemesis/host/enclosure.js";
 import { Cluster, type ClusterOptions, listHosts } from "../cluster/cluster.js";
 import { NodeStartError, SlowStart } from "../cluster/node.js";
 import { hasContainers, listNodes as listByRole } from "../cluster/node-definition.js";
@@ -36,6 +37,9 @@ export async function startExternalCluster(
     ...requested,
     nodes: [...requested.nodes, ...listByRole(requested.database, "helper", "task")],
   };
+
+  const obstacle = options.hosts === undefined ? explainNoHostName() : null;
+  if (obstacle !== null) throw new HostError(obstacle);
 
   let cluster: Cluster | null = null;
   const addresses = () =>
