@@ -187,14 +187,17 @@ export function classifyEnd(exit: LoggedExit): "exit" | "panic" | "defect" {
   // The process has then survived whatever its log says.
   if (/exit code (?:0|137|143)\b|SIG(?:KILL|TERM)|^not ready/.test(exit.status)) return "exit";
 
-  const { kind, why } = readCause(exit);
+  const { kind, why, lines } = readCause(exit);
   // A bus error is how Linux reports that the disk of a mapped file has failed.
   if (/SIG(?:FPE|ILL|SEGV)|exit code 13[269]\b/.test(exit.status) || reportsBadAccess(why)) {
     return "defect";
   }
   // Rust ends with this code after a panic, whichever thread has had it.
-  const hasPanicked =
-    kind === "fatal" || (/exit code 101\b/.test(exit.status) && /panicked/.test(why));
+  const isOfRust = /exit code 101\b/.test(exit.status) && /panicked/.test(why);
+  // Python ends with this one after an uncaught exception, whose traceback is then the last that it prints.
+  const isOfPython =
+    /exit code 1\b/.test(exit.status) && lines.at(-1)?.startsWith('File "') === true;
+  const hasPanicked = kind === "fatal" || isOfRust || isOfPython;
   return hasFatalSignal(exit) || (hasPanicked && !lacksPort(exit)) ? "panic" : "exit";
 }
 

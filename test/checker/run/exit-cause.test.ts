@@ -193,6 +193,8 @@ test.each([
   ["signal SIGKILL", "panic: recovered long ago", "exit"],
   ["exit code 2", "panic: cannot sync", "panic"],
   ["exit code 101", "thread 'worker' panicked at src/log.rs:3:5:\nremoved", "panic"],
+  ["exit code 1", read("python-key"), "panic"],
+  ["exit code 1", `${read("python-thread")}this member was removed`, "exit"],
   ["signal SIGABRT", "", "panic"],
   ["exit code 134", "", "panic"],
   ["signal SIGSEGV", "", "defect"],
