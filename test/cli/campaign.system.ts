@@ -56,7 +56,7 @@ test("a killed part continues from its file, and the merged campaign contains ev
   const page = readFileSync(join(dir, "campaign.html"), "utf8");
   expect(page).toContain(command);
   expect(page).not.toMatch(/<script|src="http|href="http/);
-  const words = [...command.split(" ").slice(2), "--fail-fast"];
+  const words = [...command.split(" ").slice(3), "--fail-fast"];
   expect((await askKvtest(words, dir)).exitCode).toBe(1);
 });
 

@@ -81,10 +81,7 @@ export async function killRun(seed: number, n: number): Promise<KilledResult> {
     }
     const nodes = listProcesses(out).filter((line) => line.includes("reference/server/main.js"));
     harness.kill("SIGKILL");
-    const run = join(
-      out,
-      readdirSync(out).find((name) => !["latest", "index.html"].includes(name)) ?? "",
-    );
+    const run = join(out, readdirSync(out).find((name) => /^\d/.test(name)) ?? "");
     const open = openEntries(harness.pid ?? 0);
     await kvtest(["heal", run]);
     const { stdout } = await kvtest(["heal", run, "--json"]);

@@ -30,7 +30,8 @@ longTest(
     const words =
       "sweep --simulate --nodes 6 --write-quorum 1..5 --read-from any --replication-delay 0..1000 --set workload.keys=200 --time-limit 10 --nemesis none --seed 1 --jobs 1";
     await kvtestHere(words.split(" "), dir);
-    const folder = join(dir, "runs", readdirSync(join(dir, "runs"))[0]!);
+    const name = readdirSync(join(dir, "runs")).find((one) => /^\d/.test(one))!;
+    const folder = join(dir, "runs", name);
     const page = readFileSync(join(folder, "sweep.html"), "utf8");
     expect(readFileSync(join(dir, "runs/index.html"), "utf8")).toMatch(
       /\/sweep\.html"[^>]*><svg.*<\/svg>No setting is valid/,

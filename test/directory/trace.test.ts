@@ -213,13 +213,13 @@ test.each([
 });
 
 test("a failure stands out once, even if it occurs without faults, and keeps its ends", () => {
-  const stack = "Error\n1\n2\n3\n4\n5\n6\n7\n8\n9";
+  const stack = "Error\nat 1\nat 2\nat 3\nat 4\nat 5\nat 6\nat 7\nat 8\nat 9";
   const logs = [100, 5001, 5002].map((ms) => log(ms, "a", stack));
 
   expect(listLogLines([...logs, log(4500, "b", "panic: index 3 is out of range")])).toEqual([
     "failure: panic: index 3 is out of range",
-    "failure: Error\n1\n2\n  … 3 lines\n6\n7\n8\n9",
-    "other: Error\n1\n2\n  … 3 lines\n6\n7\n8\n9",
+    "failure: Error\nat 1\nat 2\n  … 3 lines\nat 6\nat 7\nat 8\nat 9",
+    "other: Error\nat 1\nat 2\n  … 3 lines\nat 6\nat 7\nat 8\nat 9",
   ]);
 });
 

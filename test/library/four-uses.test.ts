@@ -129,7 +129,7 @@ longTest(
     );
 
     const { command } = JSON.parse(readFileSync(join(result.dir, "sweep.json"), "utf8"));
-    const listed = await kvtestHere([...split(command).slice(2), "--list"]);
+    const listed = await kvtestHere([...split(command).slice(3), "--list"]);
     expect(listed.stdout.trim().split("\n")).toEqual(["R=1", "R=2"]);
   },
 );

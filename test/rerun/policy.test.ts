@@ -178,7 +178,7 @@ test("a job runs all the trials of its variant in their order, on a cluster for 
   expect([job.subject, job.drawTest(0), job.drawTrial!()]).toEqual([
     LABEL.share,
     "test for count",
-    { earlier: ["first count", "second count"], trial: "last count" },
+    { earlier: ["first count", "second count"], trial: "last count", isRerun: true },
   ]);
 });
 

@@ -190,9 +190,7 @@ test.skipIf(noCalls || noClock)(
         60_000,
       ),
     ).toContain("disk begins");
-    const [name = ""] = readdirSync(join(dir, "runs")).filter(
-      (one) => !["latest", "index.html"].includes(one),
-    );
+    const [name = ""] = readdirSync(join(dir, "runs")).filter((one) => /^\d/.test(one));
     const pids = readPids(join(dir, "runs", name));
     harness.kill("SIGKILL");
     await until(

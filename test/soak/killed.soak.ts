@@ -64,7 +64,7 @@ test("after Ctrl-C there is a verdict if the run has begun", async () => {
   for (let n = 0; n < KILLS; n++) {
     const ms = 300 + draw(SEED, n, "interrupt") * 9000;
     const { out, exitCode, stderr, stdout } = await runAndKill(ms, "SIGINT", n);
-    const runs = existsSync(out) ? readdirSync(out) : [];
+    const runs = existsSync(out) ? readdirSync(out).filter((name) => /^\d/.test(name)) : [];
     console.log(`after ${ms.toFixed(0)} ms: exit ${exitCode}`);
     if (runs.length === 0) continue;
     // A signal that arrives after the output was printed ends the process without an exit code.

@@ -42,7 +42,7 @@ test("what a campaign finds with a planted bug is a violation that the same test
       name,
     ).toEqual([]);
     for (const { summary } of drawn.filter(({ status }) => status === "invalid")) {
-      const words = summary!.command.replace(` --set bug=${name}`, "").split(" ").slice(2);
+      const words = summary!.command.replace(` --set bug=${name}`, "").split(" ").slice(3);
       expect([0, 2], words.join(" ")).toContain((await kvtest(words, dir)).exitCode);
       checked++;
     }

@@ -75,9 +75,7 @@ export async function torture(
 
 /** Files that are incomplete, and faults that were not reverted. */
 function findDamage(out: string): readonly string[] {
-  const runs = existsSync(out)
-    ? readdirSync(out).filter((name) => !["latest", "index.html"].includes(name))
-    : [];
+  const runs = existsSync(out) ? readdirSync(out).filter((name) => /^\d/.test(name)) : [];
   return runs.flatMap((name) => {
     const dir = join(out, name);
     const files = readdirSync(dir);

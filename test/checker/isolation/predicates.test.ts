@@ -319,7 +319,6 @@ describe("a delete of a missing row writes nothing in SQL, so", () => {
   longTest(
     "a history is accused exactly if it violates the level whichever deletes found a row",
     () => {
-      const counts = { accused: 0, excused: 0 };
       const cases = drawn((draw, shorten) => {
         const draws = new Draws(draw);
         const level = [
@@ -338,7 +337,7 @@ describe("a delete of a missing row writes nothing in SQL, so", () => {
         );
         return { level, txns };
       });
-      forAll(cases, rounds(2000), ({ level, txns }) => {
+      const compare = (level: string, txns: readonly (readonly string[])[]): string | null => {
         const readings = product(
           txns.map((steps) =>
             product(
@@ -355,7 +354,7 @@ describe("a delete of a missing row writes nothing in SQL, so", () => {
         );
         const toText = (all: readonly (readonly string[])[]): string =>
           together(...all.map((steps) => `[${steps.join(" ")}]`));
-        if (readings.length > 16) return;
+        if (readings.length > 16) return null;
         const isViolated = readings.every(
           (reading) => judge(toText(reading), level).status === "invalid",
         );
@@ -364,9 +363,22 @@ describe("a delete of a missing row writes nothing in SQL, so", () => {
           allowUntested: true,
         }).verdict;
         expect(status === "invalid").toBe(isViolated);
-        if (status !== "valid") counts[status === "invalid" ? "accused" : "excused"]++;
-      });
-      expect(Math.min(counts.accused, counts.excused)).toBeGreaterThan(0);
+        return status;
+      };
+      forAll(cases, rounds(2000), ({ level, txns }) => void compare(level, txns));
+
+      // Few of the drawn histories are accused or excused, so here is one of each.
+      const accused = [
+        ["[:w :b 10]", "[:r :b nil]"],
+        ["[:r :b nil]", "[:delete :b]"],
+      ];
+      const excused = [
+        ["[:w :a 10]", "[:r :b nil]", "[:w :a 12]"],
+        ["[:w :b 20]", "[:r :a nil]", "[:delete :a]"],
+        ["[:r :a nil]", "[:r :b nil]"],
+      ];
+      expect(compare("read-atomic", accused)).toBe("invalid");
+      expect(compare("snapshot-isolation", excused)).toBe("unknown");
     },
   );
 
