@@ -52,7 +52,7 @@ function applyDiff(diff: string): void {
 }
 
 async function run(command: string, seed: number): Promise<CommandResult> {
-  const words = command.trim().split(" ").slice(2);
+  const words = command.trim().split(" ").slice(1);
   const running = kvtest([...words, "--seed", String(seed), "--quiet"], dir);
   running.stderr.on("data", (text) => {
     if (STORM.test(String(text))) running.kill("SIGINT");
