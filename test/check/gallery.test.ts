@@ -75,9 +75,10 @@ test.each(names.filter((name) => !UNREPEATABLE.includes(name)))(
     const { command } = JSON.parse(readFileSync(join(gallery, name, "config.json"), "utf8")) as {
       command: string;
     };
-    expect(readme).toContain(`(${name}/counterexample.png)\n\n\`\`\`sh\n${command}\n`);
+    const printed = command.replace(/^npx /, "npx --no-install ");
+    expect(readme).toContain(`(${name}/counterexample.png)\n\n\`\`\`sh\n${printed}\n`);
     const parser = runCommand();
-    expect(parser.parseOptions(split(command).slice(3)).unknown).toEqual([]);
+    expect(parser.parseOptions(split(printed).slice(4)).unknown).toEqual([]);
     const flags = parser.opts<{ db?: string }>();
     requireResolved(withOptions(await requireDatabase(flags.db), readTestFlags(flags)));
   },
