@@ -3,7 +3,7 @@
 import { mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test, vi } from "vitest";
-import { isOnPath } from "../../src/core/own-command.js";
+import { isOnPath, ON_PATH_VARIABLE } from "../../src/core/own-command.js";
 import { readConfig } from "../../src/directory/run-directory.js";
 import { freshDir, program, repoRoot } from "./kvtest.js";
 
@@ -20,6 +20,7 @@ test.each([
     mkdirSync(bin, { recursive: true });
     symlinkSync(target, join(bin, "kvtest"));
     vi.stubEnv("PATH", bin);
+    vi.stubEnv(ON_PATH_VARIABLE, undefined);
     expect(isOnPath()).toBe(isFound);
   },
 );
