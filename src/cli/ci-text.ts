@@ -50,6 +50,8 @@ export function formatSuiteNotes(
 /** How far a suite has got. `skipped` is the number of its tests without a result. */
 export interface SuiteTotals {
   readonly results: readonly TestResult[];
+  /** What the test that was interrupted had seen. */
+  readonly soFar?: TestResult | null;
   readonly skipped: number;
   readonly interrupted: boolean;
   /** Null if the suite could not be read. */

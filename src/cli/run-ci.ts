@@ -181,9 +181,9 @@ function writeJobSummary(totals: SuiteTotals, notes: readonly string[] = []): vo
   const summaryFile = process.env["GITHUB_STEP_SUMMARY"];
   if (summaryFile === undefined || summaryFile === "") return;
 
-  const { results } = totals;
+  const { results, soFar } = totals;
   const texts = [
-    ...results.map((result) => formatTestResult(result, PLAIN)),
+    ...(soFar ? [...results, soFar] : results).map((result) => formatTestResult(result, PLAIN)),
     formatSuiteNotes(results, null, PLAIN, true).join("\n"),
     ...notes,
   ];
@@ -213,6 +213,7 @@ function report(
       flaky: results.filter(({ flaky }) => flaky).length,
       leftOut,
       results,
+      soFar: ended.soFar ?? undefined,
     };
     process.stdout.write(`${JSON.stringify(json)}\n`);
   } else {

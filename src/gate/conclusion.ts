@@ -7,7 +7,7 @@ import type { Remark } from "../../checker/run/run-record.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import type { KnownDefect } from "../core/traits.js";
 import { UNCOUNTED_MESSAGES } from "../core/trial.js";
-import type { ClusterRecord } from "../record/cluster.js";
+import type { ClusterRecord, RunSummary } from "../record/cluster.js";
 import { acceptKnown } from "../record/known.js";
 import {
   keepSettled,
@@ -111,12 +111,37 @@ export function concludeSearch(
 ): Conclusion {
   const [ofReruns, records] = partition(all, isOfReruns);
   const reruns = { clusters: listClusterRecords(ofReruns), baselines };
-  const failed = listClusterRecords(records).flatMap(
-    ({ status, summary }) => (status === "invalid" && summary) || [],
-  );
+  const failed = listFailedRuns(records);
   const trials = listTrialRecords(keepSettled(records));
   return addKnownDefects(joinSearch(scope, records, reruns), scope.known ?? [], failed, trials);
 }
+
+/**
+ * Tells what an interrupted search without a violation has seen. Unlike in a verdict, the clusters that
+ * were stopped count too, because they have most of the walks.
+ *
+ * @throws Error if no cluster has begun its history
+ */
+export function concludeSoFar(scope: SearchScope, records: readonly SearchRecord[]): Conclusion {
+  const clusters = listEndedClusters(records).filter(({ summary }) => summary);
+  if (clusters.length === 0) throw new Error("no cluster had begun");
+
+  const { known = [] } = scope;
+  const settled = keepSettled(records);
+  const joined = joinClusters(clusters, clusters, { known, groups: groupFailures(settled, known) });
+  const outline = { ...joined.outline, excuses: sumExcuses(records) };
+  const because = judgeScope(scope, records).suspect?.because ?? "";
+  const unknown = leaveUnknown(
+    { ...joined, outline },
+    { because, nextStep: "the-run-was-interrupted" },
+  );
+  return addKnownDefects(unknown, known, listFailedRuns(records), listTrialRecords(settled));
+}
+
+const listFailedRuns = (records: readonly SearchRecord[]): readonly RunSummary[] =>
+  listClusterRecords(records).flatMap(
+    ({ status, summary }) => (status === "invalid" && summary) || [],
+  );
 
 function joinSearch(
   scope: SearchScope,

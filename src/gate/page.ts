@@ -35,6 +35,8 @@ import {
 export interface FinishedSuite
   extends Pick<ResultsHeader, "file" | "startedAt" | "commit" | "seed" | "tests"> {
   readonly results: readonly TestResult[];
+  /** What the test that was interrupted had seen. */
+  readonly soFar?: TestResult | null;
   /** The searches of those tests. In a merge, each part has its own. */
   readonly searches: readonly (RecordedSearch & PartRecords)[];
   readonly interrupted: boolean;
@@ -69,10 +71,10 @@ const LABELS = { fail: "failed", unknown: "unknown", pass: "passed" } as const;
 
 /** Renders a page that will be in the folder `dir`. */
 export async function renderSuite(suite: FinishedSuite, dir: string): Promise<string> {
-  const { file, startedAt, commit, seed, results, interrupted, leftOut } = suite;
+  const { file, startedAt, commit, seed, results, soFar, interrupted, leftOut } = suite;
   const summary = summarizeSuite(suite);
   const isSingle = results.length === 1 && listUnfinished(suite).length === 0 && !interrupted;
-  const tests = sortResults(results).map(
+  const tests = sortResults(soFar ? [...results, soFar] : results).map(
     (result, i): ShownTest => ({
       result,
       lanes: listLanes(selectSearches(suite, result)),
@@ -203,10 +205,11 @@ async function renderTests(
   const sections: Html[] = [];
   for (const test of tests) sections.push(await renderSection(test));
 
+  const unbegun = listUnfinished(suite).filter((name) => name !== suite.soFar?.name);
   return html`<p id="subject"><b>${suite.file}</b> ${formatCount(suite.tests.length, "test")}</p>
 <h1 class="${status}">${renderVerdictIcon(status)}<span>${title}</span></h1>
 <p class="effort">${suite.interrupted ? because : null}</p>
-${renderTable(tests, listUnfinished(suite))}
+${renderTable(tests, unbegun)}
 ${sections}`;
 }
 

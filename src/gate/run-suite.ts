@@ -13,7 +13,7 @@ import { type FinishedSuite, writeSuitePage } from "./page.js";
 import { runTest, type TestControls } from "./run-test.js";
 import { listTrials, type SelectedSuite } from "./select-tests.js";
 import { interpretLines, readSuiteFile, type SuiteLine } from "./suite-file.js";
-import { describeFailure, judgeSuite, type TestResult } from "./test-result.js";
+import { describeFailure, INTERRUPTED, judgeSuite, type TestResult } from "./test-result.js";
 
 /** What a suite has come to, were it to end now. */
 interface SuiteState {
@@ -25,6 +25,7 @@ interface SuiteState {
 
 /** Follows the tests of a suite, where an observer follows a single run. */
 export interface SuiteDisplay extends Pick<TestControls, "onAttempt" | "onProgress"> {
+  /** Also gets what a test has seen so far when it is interrupted. */
   readonly onResult?: (result: TestResult) => void;
   readonly onChange?: (state: SuiteState) => void;
 }
@@ -36,6 +37,8 @@ export interface EndedSuite {
   /** What the page of the suite shows. */
   readonly finished: FinishedSuite;
   readonly results: readonly TestResult[];
+  /** What the test that was interrupted had seen. It is not among `results`. */
+  readonly soFar: TestResult | null;
   readonly interrupted: boolean;
   /** The path of the page, or null if that could not be written. */
   readonly page: string | null;
@@ -45,8 +48,6 @@ export interface EndedSuite {
   readonly unfinished: readonly string[];
   readonly state: SuiteState;
 }
-
-const INTERRUPTED = "kvtest was interrupted before this test ended";
 
 /**
  * Returns the completed results when the signal is aborted, or after a failure with `failFast`.
@@ -66,11 +67,14 @@ export async function runSelectedSuite(
   const results: TestResult[] = [];
   // The runs that have no result yet, each with the trials that it still lacks.
   let open = selected.runs.map((run) => ({ ...run, trials: listTrials(run.test) }));
+  let soFar: TestResult | null = null;
   const describeState = (): SuiteState => ({
     results: [
       ...results,
-      ...open.map((run) =>
-        describeFailure(INTERRUPTED, run.test.name, formatCommand(run.test, run.seed)),
+      ...open.map(
+        ({ test, seed: own }, place) =>
+          (place === 0 && soFar) ||
+          describeFailure(INTERRUPTED, test.name, formatCommand(test, own)),
       ),
     ],
     remainingTrials: open.flatMap(({ test, trials }) =>
@@ -96,33 +100,37 @@ export async function runSelectedSuite(
     for (let [run] = open; run !== undefined && !signal.aborted; [run] = open) {
       const current = run;
       controls.onChange?.(describeState());
-      const result =
-        earlier?.results[results.length] ??
-        (await runTest(run, {
-          ...controls,
-          selected,
-          runner,
-          results,
-          dir,
-          append,
-          formatCommand,
-          // Only the first test that has not ended can have records.
-          earlier: results.length === earlier?.results.length ? earlier : null,
-          onProgress(progress) {
-            controls.onProgress?.(progress);
-            // A trial that was cut short has ended too, but has not tested what it should.
-            if (signal.aborted || isDeepStrictEqual(current.trials, progress.missing)) return;
-            current.trials = progress.missing;
-            controls.onChange?.(describeState());
-          },
-        }));
-      if (result === null) return;
+      const recorded = earlier?.results[results.length];
+      const { result, hasEnded } = recorded
+        ? { result: recorded, hasEnded: true }
+        : await runTest(run, {
+            ...controls,
+            selected,
+            runner,
+            results,
+            dir,
+            append,
+            formatCommand,
+            // Only the first test that has not ended can have records.
+            earlier: results.length === earlier?.results.length ? earlier : null,
+            onProgress(progress) {
+              controls.onProgress?.(progress);
+              // A trial that was cut short has ended too, but has not tested what it should.
+              if (signal.aborted || isDeepStrictEqual(current.trials, progress.missing)) return;
+              current.trials = progress.missing;
+              controls.onChange?.(describeState());
+            },
+          });
+      controls.onResult?.(result);
+      if (!hasEnded) {
+        soFar = result;
+        return;
+      }
 
       // A test asks for several runs so that its defect shows once. More would only repeat its story.
       const isSettled = result.outcome === "fail" && !selected.repeatsFailed;
       open = open.slice(1).filter(({ index }) => !isSettled || index !== result.index);
       results.push(result);
-      controls.onResult?.(result);
       if (controls.failFast && result.outcome === "fail") return;
     }
   });
@@ -133,13 +141,14 @@ export async function runSelectedSuite(
     selected.runs.some((run) => run.index === index),
   );
   const searches = (readSuiteFile(dir)?.searches ?? []).map((one) => ({ ...one, part: null }));
-  const finished = { ...header, tests, results, searches, interrupted };
+  const finished = { ...header, tests, results, soFar, searches, interrupted };
   return {
     status: judgeSuite(results, interrupted),
     suite,
     seed,
     finished,
     results,
+    soFar,
     interrupted,
     page: await writeSuitePage(join(dir, PAGE_FILES.suite), finished, observer),
     skipped: selected.count - new Set(results.map(({ index }) => index)).size,

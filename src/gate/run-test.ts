@@ -39,6 +39,7 @@ import {
   addUntried,
   canConclude,
   concludeSearch,
+  concludeSoFar,
   describeScope,
   judgeScope,
   leaveUnknown,
@@ -54,6 +55,7 @@ import {
   countsIfInterrupted,
   decideOutcome,
   describeFailedAttempt,
+  leaveUnfinished,
   shouldRetry,
   type TestResult,
 } from "./test-result.js";
@@ -84,11 +86,11 @@ interface TestContext extends TestControls {
 const isSearch = ({ test, drawn, kept = [] }: SelectedTest): boolean =>
   test.resolved.test.nemesis.search === true || drawn !== undefined || kept.length > 0;
 
-/** Returns null if the test was interrupted before it had proven a violation. */
+/** `hasEnded` is false if the test was interrupted before it had proven a violation. */
 export async function runTest(
   selected: SelectedTest,
   context: TestContext,
-): Promise<TestResult | null> {
+): Promise<{ readonly result: TestResult; readonly hasEnded: boolean }> {
   const { index, test } = selected;
   const { signal } = context;
   const attempts: Attempt[] = [];
@@ -100,17 +102,17 @@ export async function runTest(
     attempts.push(await runAttempt({ ...selected, seed, attempt: attempts.length + 1 }, context));
   } while (shouldRetry(test, attempts) && !signal.aborted);
 
-  const last = attempts.at(-1)!;
-  if (signal.aborted && !countsIfInterrupted(last)) return null;
+  const hasEnded = !signal.aborted || countsIfInterrupted(attempts.at(-1)!);
+  if (!hasEnded) attempts.push(leaveUnfinished(attempts.pop()!));
 
   // An interrupted search has its violation in its records, and can still use the rest of its time.
   const isOpen = isSearch(selected) && signal.aborted;
-  const { outcome, because } = last;
+  const { outcome, because } = attempts.at(-1)!;
   const flaky = outcome === "pass" && attempts.length > 1;
   const { name, expected, expect } = test;
   const result: TestResult = { name, index, expected, expect, outcome, because, flaky, attempts };
-  if (!isOpen) context.append({ kind: "result", result });
-  return result;
+  if (hasEnded && !isOpen) context.append({ kind: "result", result });
+  return { result, hasEnded };
 }
 
 /** A test with the seed of one of its attempts. They count from 1. */
@@ -257,6 +259,8 @@ async function search(
   const verdict = judgeScope(scope, searched);
   const hasResults = listTrialRecords(records).length > 0 && canConclude(scope, records);
   if (mistake !== null && verdict.status === "unknown" && !hasResults) throw mistake;
+  if (context.signal.aborted && verdict.status !== "invalid") return concludeSoFar(scope, searched);
+
   const conclusion = concludeSearch(scope, records, defects.listBaselines(records));
   return makesReruns ? addUntried(conclusion, scope, searched) : conclusion;
 }

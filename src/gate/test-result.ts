@@ -132,6 +132,23 @@ export function shouldRetry(
 export const countsIfInterrupted = ({ verdict, outcome }: Attempt): boolean =>
   verdict === "invalid" && outcome === "fail";
 
+export const INTERRUPTED = "kvtest was interrupted before this test ended";
+
+/** Keeps what an interrupted attempt has seen, and takes back what it would make of that. */
+export function leaveUnfinished(attempt: Attempt): Attempt {
+  const { outline } = attempt;
+  const because = outline?.reason ? `${INTERRUPTED}\n${outline.reason}` : INTERRUPTED;
+  const nextStep = "the-run-was-interrupted";
+  const unfinished = { title: "not finished", reason: because, nextStep, untested: [] } as const;
+  return {
+    ...attempt,
+    outcome: "unknown",
+    because,
+    nextStep,
+    outline: outline && { ...outline, ...unfinished },
+  };
+}
+
 /** A result without any test is no pass. */
 export const judgeSuite = (
   results: readonly { readonly outcome: TestOutcome }[],

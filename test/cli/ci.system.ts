@@ -102,7 +102,7 @@ describe.skipIf(!hasPython)("an HTTP store written in Python", () => {
   });
 });
 
-test("an interrupted suite lists the trials that have not ended in JUnit", async () => {
+test("an interrupted suite says what it has seen, and JUnit lists the trials that have not ended", async () => {
   const dir = project(`
 run: { mode: raft, nodes: 3, rate: 50 }
 tests:
@@ -122,7 +122,16 @@ tests:
   );
 
   running.kill("SIGINT");
-  expect((await running).exitCode).toBe(2);
+  const { exitCode, stdout } = await running;
+  expect(exitCode).toBe(2);
+  // The terminal, JUnit and the page agree on what the test has seen so far.
+  const [succeeded = "none"] = /[\d,]+\s+operations\s+succeeded/.exec(stdout) ?? [];
+  const [, page = ""] = /page +(\S+)/.exec(stdout) ?? [];
+  for (const text of [stdout, readFileSync(junit, "utf8"), readFileSync(join(dir, page), "utf8")]) {
+    const words = text.replaceAll(/\s+/g, " ");
+    expect(words).toContain(succeeded.replaceAll(/\s+/g, " "));
+    expect(words).toMatch(/not finished.*stale reads/);
+  }
   expect(listSkipped()).toEqual(expect.arrayContaining(["first: long", "second: all nodes down"]));
   expect(listSkipped()).not.toContain("first: takeovers");
   expect(readFileSync(junit, "utf8")).toContain('failures="0" errors="2"');

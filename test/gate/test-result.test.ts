@@ -7,6 +7,7 @@ import {
   countsIfInterrupted,
   decideOutcome,
   judgeSuite,
+  leaveUnfinished,
   shouldRetry,
   type TestResult,
 } from "../../src/gate/test-result.js";
@@ -77,6 +78,13 @@ test("a proven violation is not retried; an unknown verdict and a missed limit c
   expect(shouldRetry(ordinary, [slow])).toBe(true);
   expect(shouldRetry({ ...ordinary, retries: 0 }, [slow])).toBe(false);
   expect(shouldRetry({ ...ordinary, expected: "invalid" }, [slow])).toBe(false);
+});
+
+test.each(["pass", "fail"] as const)("an unfinished attempt is no %s", (outcome) => {
+  expect(leaveUnfinished(attempt({ outcome }))).toMatchObject({
+    outcome: "unknown",
+    because: expect.stringContaining("interrupted"),
+  });
 });
 
 test("of an interrupted test, only a violation counts that the suite does not expect", () => {
