@@ -130,18 +130,23 @@ process.on("exit", () => nodes.forEach((node) => signal(node, "SIGKILL")));
 for (const name of ["SIGINT", "SIGTERM"]) process.on(name, () => process.exit(2));
 process.on("uncaughtException", (error) => end(2, "Nothing was shown: " + error.message));
 let happened = [], hasBegun = false, ids = Date.now() % 1e12;
-// Secrets are hidden before a line is cut. A word that the cut would divide may be an encoded one, and is left out.
+// Secrets are hidden before a line is cut, and so is each word with a part of one, plain or encoded.
 function hide(text) {
   const secrets = SECRETS.map((name) => process.env[name]).filter(Boolean).sort((a, b) => b.length - a.length);
-  const forms = secrets.flatMap((secret) => [secret, JSON.stringify(secret).slice(1, -1)]);
-  return forms.reduce((rest, form) => rest.replaceAll(form, "***"), text);
+  const encode = (secret) => ["base64", "base64url"].map((alphabet) => Buffer.from(secret).toString(alphabet));
+  const forms = secrets.flatMap((secret) => [secret, JSON.stringify(secret).slice(1, -1), encodeURIComponent(secret), ...encode(secret)]);
+  const shifted = secrets.flatMap((secret) => [...encode("-" + secret), ...encode("--" + secret)]);
+  const parts = [...forms, ...shifted].flatMap((form) => Array.from(form.slice(7), (_, i) => form.slice(i, i + 8)));
+  const hidden = forms.reduce((rest, form) => rest.replaceAll(form, "***"), text);
+  return hidden.replace(/[^\s"']{8,}/g, (word) => (parts.some((part) => word.includes(part)) ? "***" : word));
 }
 function shorten(text) {
   const line = hide(text).replace(/\s+/g, " ");
   return line.length <= 200 ? line : line.slice(0, 200).replace(/[\w%+/=.~-]*$/, "...");
 }
 function end(code, text) {
-  console.log(hide([...happened, text].join("\n")) + "\nThe logs and the data are in " + DIR);
+  const files = "The logs and the data" + (SECRETS.length > 0 ? ", in which no secret is hidden," : "");
+  console.log(hide([...happened, text].join("\n")) + "\n" + files + " are in " + DIR);
   process.exit(code);
 }
 

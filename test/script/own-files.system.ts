@@ -93,6 +93,15 @@ test("a script works on a copy, with or without an overlay, and its run has no p
 
   const forms = [TOKEN, ...["", "a", "ab"].map((before) => btoa(before + TOKEN).slice(4))];
   const parts = forms.flatMap((form) => form.match(/.{8}/g)!);
+
+  // A node that exits has the end of its log quoted.
+  const logged = [...forms, TOKEN.slice(5, 30)].map((form) => `x=${form}`).join(" ");
+  writeFileSync(join(dir, "main.mjs"), `console.log("the token is ${logged}");`);
+  const env = { SECRET_1: `Bearer ${TOKEN}`, TMPDIR: freshDir() };
+  const quoted = await execa(process.execPath, [script], { cwd: dir, env, reject: false });
+  expect(quoted.stdout).toContain("the token is");
+  expect(parts.filter((part) => quoted.stdout.includes(part))).toEqual([]);
+
   const leaking = readdirSync(join(dir, "runs/latest/"), { recursive: true, withFileTypes: true })
     .filter((entry) => entry.isFile())
     .map(({ parentPath, name }) => join(parentPath, name))
