@@ -19,7 +19,7 @@ import { openRegularFile } from "../directory/run-directory.js";
 import { RESULTS_FILE } from "../record/records.js";
 import { PAGE_FILES } from "../report/page-summary.js";
 import { RERUNS_FILE } from "../rerun/log-file.js";
-import { EARLIER_BASELINE_FILE } from "../upgrade/reruns.js";
+import { EARLIER_BASELINE_FILE, EARLIER_SHRUNK_FILE } from "../upgrade/reruns.js";
 
 /** The files in which a result has recorded the name of its folder. */
 export const NAMING_FILES: readonly string[] = [
@@ -79,38 +79,43 @@ const OWN_FILES: readonly string[] = [
   ...Object.values(PAGE_FILES),
   ...Object.values(SWEEP_FILES),
   RESULTS_FILE,
+  RERUNS_FILE,
+  EARLIER_BASELINE_FILE,
+  EARLIER_SHRUNK_FILE,
   RAW_LOGS_MARK,
   "index.html",
   ".gitignore",
 ];
 
-/** Finds a file or folder that somebody has put beside those of a result, or of one of its clusters. */
-export function findAddedFile(dir: string): string | null {
-  const list = (folder: string) =>
-    attempt(() => readdirSync(join(dir, folder), { withFileTypes: true }))[1] ?? [];
-  const clusters = list(CLUSTERS_DIR)
-    .filter((entry) => entry.isDirectory())
-    .map(({ name }) => join(CLUSTERS_DIR, name));
+/** Finds a file or folder that somebody has put among those of a result, at any depth. */
+export function findAddedFile(dir: string, folder = "."): string | null {
+  const entries = attempt(() => readdirSync(join(dir, folder), { withFileTypes: true }))[1] ?? [];
+  for (const entry of entries) {
+    const path = join(folder, entry.name);
+    if (!isOwnEntry(join(dir, folder), entry)) return path;
 
-  const added = [".", ...clusters].flatMap((folder) =>
-    list(folder)
-      .filter((entry) => !isOwnEntry(join(dir, folder), entry))
-      .map(({ name }) => join(folder, name)),
-  );
-  return added[0] ?? null;
+    const isSearched = entry.isDirectory() && !FOLDERS_OF_PROGRAMS.includes(entry.name);
+    const added = isSearched ? findAddedFile(dir, path) : null;
+    if (added !== null) return added;
+  }
+  return null;
 }
 
-const OWN_FOLDERS: readonly string[] = [CLUSTERS_DIR, "logs", "data", "hardware", ".clients"];
+/** The nodes and the clients name the files in these. */
+const FOLDERS_OF_PROGRAMS: readonly string[] = ["data", "hardware", ".clients"];
+const OWN_FOLDERS: readonly string[] = [CLUSTERS_DIR, "logs", ...FOLDERS_OF_PROGRAMS];
 /** The folder of a rerun or of a defect has one of these. */
 const MARKS: readonly string[] = [RUN_FILES.config, RERUNS_FILE, EARLIER_BASELINE_FILE];
 
 /** Removing a link loses nothing. */
 function isOwnEntry(folder: string, entry: Dirent): boolean {
   const { name } = entry;
+  const parent = basename(folder);
   if (entry.isDirectory()) {
-    return OWN_FOLDERS.includes(name) || MARKS.some((mark) => existsSync(join(folder, name, mark)));
+    const isMarked = (mark: string): boolean => existsSync(join(folder, name, mark));
+    return parent === CLUSTERS_DIR || OWN_FOLDERS.includes(name) || MARKS.some(isMarked);
   }
-  return !entry.isFile() || isOwnFile(name);
+  return !entry.isFile() || isOwnFile(name) || (parent === "logs" && name.endsWith(".log"));
 }
 
 function isOwnFile(name: string): boolean {

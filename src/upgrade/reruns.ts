@@ -28,6 +28,9 @@ export function upgradeRerunLine(line: unknown): unknown {
 /** Format 1 has the baseline of a run in this file of its directory. */
 export const EARLIER_BASELINE_FILE = "failures.json";
 
+/** In format 1, this file beside a run has its shortened walk. */
+export const EARLIER_SHRUNK_FILE = "shrunk.json";
+
 /** Says what that file has measured, and why no rerun of today is compared with it. Null if it is not valid. */
 export function describeEarlierBaseline(content: unknown): string | null {
   const { hits, reruns, trials } = readFields(content);

@@ -11,6 +11,7 @@ import {
 } from "node:fs";
 import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
+import { findAddedFile } from "../../src/cleanup/own-folders.js";
 import { holdNamedFolders } from "../../src/cleanup/used-folders.js";
 import { listResultFacts, writeResultFacts } from "../../src/directory/result-facts.js";
 import { freshDir, kvtestHere, repoRoot } from "../cli/kvtest.js";
@@ -101,11 +102,25 @@ test.each(STORED)(
     for (const renamed of [`${name}-keep`, `${name}-2`, name.replace(/^\d{4}/, "1999")]) {
       expect(await tryWith(renamed)).toEqual([]);
     }
-    for (const added of ["notes.md", "my-notes/first.md"]) {
+    for (const added of [
+      "notes.md",
+      "my-notes/first.md",
+      "logs/notes.md",
+      "clusters/1/logs/notes.md",
+    ]) {
       expect(await tryWith(name, added)).toEqual([]);
     }
   },
 );
+
+test("no file that a release has stored is taken for one of the user's", () => {
+  const stored = join(repoRoot, "test/stored");
+  const results = readdirSync(stored, { recursive: true, encoding: "utf8" }).filter((path) =>
+    /^format-\d+\/\w+\/\d[^/]*$/.test(path),
+  );
+  expect(results.length).toBeGreaterThan(STORED.length);
+  expect(results.flatMap((path) => findAddedFile(join(stored, path)) ?? [])).toEqual([]);
+});
 
 test.each([
   ["20200101-000000", "config.json", '{"id":"20200101-000000","threads":8}'],
