@@ -148,7 +148,7 @@ export function restoreRecorded(
     .find((name) => formatValue(loaded.options.set?.[name]) !== formatValue(given[name]));
   if (foreign !== undefined) {
     return refuse(
-      `its variable ${foreign} is not in the definition: add it to "settings" there, or use the command in its report`,
+      `its variable ${foreign} is not in the definition: add it to "settings" there`,
     );
   }
 

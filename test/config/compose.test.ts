@@ -346,7 +346,7 @@ describe("a setting", () => {
       return JSON.stringify(restoreRecorded(loaded, { test: planned.test, written: null }));
     };
     expect(repeat({})).toMatchInlineSnapshot(
-      `"{"ok":false,"problems":["its variable BASH_ENV is not in the definition: add it to \\"settings\\" there, or use the command in its report"]}"`,
+      `"{"ok":false,"problems":["its variable BASH_ENV is not in the definition: add it to \\"settings\\" there"]}"`,
     );
     expect(repeat({ settings: { BASH_ENV: "" } })).toContain('"ok":true');
   });
