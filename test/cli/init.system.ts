@@ -95,7 +95,7 @@ test("a correct store with a second port, a join flag and failing followers pass
     0,
     expect.stringContaining("cd notes\n"),
   ]);
-  expect(readdirSync(dir)).toEqual(["kvtest.config.yaml", "runs", "store.mjs"]);
+  expect(readdirSync(dir)).toEqual(["kvtest.config.yaml", "store.mjs"]);
   expect(readDefinition(dir)).toMatchObject({
     name: "notes",
     failover: "never",
@@ -272,7 +272,7 @@ test("init measures how long the store takes to replace its leader, and writes t
   expect(readDefinition(dir)).toMatchObject({
     failover: expect.toSatisfy((time: string) => Number(time.replace(/s$/, "")) >= 0.5),
   });
-  expect(readdirSync(dir)).toEqual(["kvtest.config.yaml", "runs", "store.mjs"]);
+  expect(readdirSync(dir)).toEqual(["kvtest.config.yaml", "store.mjs"]);
   expect(listProcesses(dir)).toEqual([]);
 });
 

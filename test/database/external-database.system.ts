@@ -27,15 +27,16 @@ interface Result extends RunVerdict {
   readonly dir: string;
   readonly command: string;
 }
-const SHORT = ["--time-limit", "1.5", "--concurrency", "6", "--rate", "300"];
+const LOAD = ["--concurrency", "6", "--rate", "300"];
+const SHORT = ["--time-limit", "1.5", ...LOAD];
 
 const run = async (
   dir: string,
   ...args: readonly string[]
 ): Promise<Result & { readonly exitCode: number }> => {
-  // A run in a resident misses the lost updates more often.
+  // Only one account has money at first, so transfers overlap only after many, however long they take.
   const { exitCode, stdout, stderr } = await kvtest(
-    ["run", "--db", "ledger.ts", ...args, ...SHORT, "--json"],
+    ["run", "--db", "ledger.ts", ...args, "--operations", "600", ...LOAD, "--json"],
     dir,
   );
   if (!stdout.startsWith("{")) throw new Error(stderr);
