@@ -81,7 +81,8 @@ test("the process that podman leaves behind for an ordinary user ends with kvtes
   const script = `#!/bin/sh\n_PODMAN_PAUSE=1 setsid -f tail -f "$0" >/dev/null 2>&1\necho "Error: paused" >&2\nexit 1`;
   writeFileSync(join(dir, "podman"), script, { mode: 0o755 });
   const args = [program, "run", "--db", "redis", "--db-image", "localhost/none"];
-  const env = { PATH: `${dir}:${process.env["PATH"]}` };
+  // If an earlier test of this process has used an engine, kvtest would leave the end to this process.
+  const env = { PATH: `${dir}:${process.env["PATH"]}`, KVTEST_ENGINE: undefined };
   const { stderr } = await execa(process.execPath, args, { cwd: dir, env, reject: false });
   expect(stderr).toContain("podman: Error: paused");
   await until(
