@@ -40,6 +40,7 @@ import {
 } from "./judge.js";
 import type { ModelName } from "./model/models.js";
 import { checkCompletion } from "./run/completion.js";
+import { describeFailures } from "./run/failures.js";
 import { readRunRecord } from "./run/run-record.js";
 import { describeUnknownOperations } from "./unknown-operations.js";
 import type { CheckResult } from "./verdict.js";
@@ -240,12 +241,15 @@ export function checkHistory(given: GivenHistory, asked: CheckOptions = {}): Che
     isDetected && options.expectedChecks === undefined ? allowLag(judged, read) : judged;
   const hasInit = options.initial === undefined && separateInit(read.history, options) !== null;
   const assumed = hasInit ? ["the first operation, init, gives the initial rows"] : [];
+  // The verdict on how well the database was tested says this too, but not every result has it.
+  const hasTested = verdict.verdicts.some(({ checker }) => checker === "tested");
+  const failures = hasTested ? undefined : describeFailures(columnsOf(asRead.history));
   return {
     history,
     workload,
     verdict,
     ...nameResults(verdict.verdicts),
-    notes: [...read.notes, ...assumed, ...notes],
+    notes: [...read.notes, ...assumed, ...notes, ...(failures === undefined ? [] : [failures])],
   };
 }
 

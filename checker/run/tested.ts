@@ -19,14 +19,15 @@ import { isErrorOf } from "../history/outcome.js";
 import { WRITE } from "../history/transaction-columns.js";
 import { NULL, OK_WORD } from "../history/values.js";
 import { declares, type Model } from "../model/model.js";
-import { answerOf, isReadStep, type Signature, signatureOf } from "../model/signatures.js";
+import { isReadStep, type Signature, signatureOf } from "../model/signatures.js";
 import type { CheckResult } from "../verdict.js";
 import { parseMicroOps } from "../workload/written-once.js";
+import { describeFailures, ERROR_LENGTH_MAX, isRejection } from "./failures.js";
 import { nameFaults } from "./fault-names.js";
 import { faultIntervals, type Interval, mergeIntervals, overlapsAny } from "./fault-times.js";
 import { findForm } from "./log-form.js";
 import { fieldsOf, type RunStarted, readRunRecord, textOf } from "./run-record.js";
-import { listKinds, wasRejected } from "./services.js";
+import { listKinds } from "./services.js";
 
 /** What a run of kvtest had planned. */
 export interface TestedOptions {
@@ -99,6 +100,7 @@ export const checkTested = (
     );
   }
 
+  const failures = describeFailures(columnsOf(history));
   return {
     checker: "tested",
     status: reasons.length === 0 ? "valid" : "unknown",
@@ -108,11 +110,11 @@ export const checkTested = (
         : `${reasons.join("; ")}.`,
     role: "evidence",
     witness: [],
-    details: { ...counts, outcomes, faults, reasons, notes },
+    details: { ...counts, outcomes, faults, reasons, notes, ...(failures && { failures }) },
   };
 };
 
-type Counts = Omit<TestedDetails, "faults" | "reasons" | "notes" | "outcomes">;
+type Counts = Omit<TestedDetails, "faults" | "reasons" | "notes" | "failures" | "outcomes">;
 
 /** Which operations of a user's workload are reads, and which are writes. */
 type Declared = RunStarted["operations"];
@@ -212,9 +214,6 @@ const countEffects = (
   return { okReads, okWrites };
 };
 
-/** A database may answer with a whole page of HTML, and a reason should fit into a few lines. */
-const ERROR_LENGTH_MAX = 200;
-
 /**
  * Gives the reasons if no read or no write succeeded. The most frequent error is quoted, because it
  * usually shows what is wrong with the client or its configuration.
@@ -274,16 +273,6 @@ function describeExceptions(history: History): readonly string[] {
 
 /** Numbers of operations by outcome. A rejected one got the answer that its condition was unmet. */
 export type Outcomes = Record<"ok" | "rejected" | "fail" | "info", number>;
-
-/**
- * Whether the database answered that the condition of the operation did not hold. A failure without
- * an error counts only for an operation that can have a negative answer.
- */
-function isRejection(columns: OperationColumns, row: number): boolean {
-  const answer = answerOf(columns.names[columns.f[row]!]!);
-  const hasReason = columns.errors.has(row) || ["condition", "element", "flag"].includes(answer);
-  return hasReason && wasRejected(columns, row);
-}
 
 function countOutcomes(columns: OperationColumns, isCounted = (_row: number) => true): Outcomes {
   const outcomes = { ok: 0, rejected: 0, fail: 0, info: 0 };
@@ -532,6 +521,8 @@ export interface TestedDetails {
   readonly reasons: readonly string[];
   /** The errors that a reader must see whatever the verdict is, because the test may not be the one that was meant. */
   readonly notes?: readonly string[];
+  /** Why most operations did not succeed. Absent if they did. */
+  readonly failures?: string;
 }
 
 /** Describes the outcomes of several runs together. Empty if any run has not counted its own. */

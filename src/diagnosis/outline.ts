@@ -102,13 +102,21 @@ export function outlineVerdict({ verdict, violations, config }: Diagnosed): Outl
     expected,
     scorecard: scoreVerdict(verdict),
     outcomes: describeLoad([verdict]),
-    notes: findDetails(verdicts, "tested")?.notes,
+    notes: listNotes(verdict),
     excuses: verdict.excuses,
     reached: findReached([verdict]),
     assertions: findDetails(verdicts, "assertions")?.wanted,
     serviceGaps: findDetails(verdicts, "service")?.gaps,
     ...(status === "valid" ? outlinePass(verdict) : { untested: [] }),
   };
+}
+
+/** Without any read or write that succeeded, the reason for the verdict quotes the error already. */
+function listNotes({ status, verdicts, expectedChecks }: RunVerdict): Outline["notes"] {
+  const { notes, failures, okReads, okWrites } = findDetails(verdicts, "tested") ?? {};
+  const isQuoted =
+    status === "unknown" && expectedChecks.includes("tested") && (okReads === 0 || okWrites === 0);
+  return failures === undefined || isQuoted ? notes : [...(notes ?? []), failures];
 }
 
 /** The parts of an outline that say what a pass is worth. */
