@@ -43,6 +43,12 @@ import { checkCompletion } from "./run/completion.js";
 import { describeFailures } from "./run/failures.js";
 import { readRunRecord } from "./run/run-record.js";
 import { describeUnknownOperations } from "./unknown-operations.js";
+import {
+  assumeSeparateClients,
+  findCheckOfRealTime,
+  findUnshownModels,
+  type UnshownModels,
+} from "./unshown-models.js";
 import type { CheckResult } from "./verdict.js";
 import { chooseWorkload, type WorkloadChoice } from "./workload/detect.js";
 import { checkFinalReads } from "./workload/final-reads.js";
@@ -223,13 +229,22 @@ export function checkHistory(given: GivenHistory, asked: CheckOptions = {}): Che
     builtIn = model === "auto" ? suggestModel(asRead.history) : model;
   }
 
+  const expectation = { expectedChecks, consistency, model, workload };
+  const ofRealTime = findCheckOfRealTime(read, expectation);
   let judged = asRead;
-  if (asRead.verdict.status === "invalid") {
-    const assumptions = listAssumptions(read, options, { ...asRead, workload });
+  if (ofRealTime !== null) {
+    judged = leaveOpen(asRead, ofRealTime.because, ofRealTime);
+  } else if (asRead.verdict.status === "invalid") {
+    const assumptions = [
+      assumeSeparateClients(read, expectation),
+      ...listAssumptions(read, options, { ...asRead, workload }),
+    ];
     judged = confirmViolation(asRead, { history: read.history, assumptions, judge });
   } else if (asRead.verdict.status === "valid") {
     judged = confirmErrors(confirmValid(asRead, read, judge), read, judge);
     if (builtIn === "kv") judged = confirmEmptyTexts(judged, read, judge);
+    const unshown = findUnshownModels(read, asRead.history, expectation);
+    if (unshown !== null) judged = leaveOpen(asRead, unshown.because, unshown);
   }
   // The steps of Kafka's operations name their logs, so further members cannot.
   if (workload?.name !== "kafka") requireAllUsed(read, judged.verdict, builtIn);
@@ -513,12 +528,16 @@ function confirmEmptyTexts(
   );
 }
 
-/** Returns the same verdict with its expectations undecided, and without a count of losses. */
-function leaveOpen(judged: Judged, because: string): Judged {
-  const { expectedChecks } = judged.verdict;
+/**
+ * Returns the same verdict with its expectations undecided, and without a count of losses. `about`
+ * says which of them gives the reason. Default: the first.
+ */
+function leaveOpen(judged: Judged, because: string, about?: UnshownModels): Judged {
+  const { checker = judged.verdict.expectedChecks[0], properties } = about ?? {};
   const verdicts = judged.verdict.verdicts.flatMap((verdict): RunVerdict["verdicts"] => {
-    if (verdict.checker === expectedChecks[0]) {
-      return [{ status: "unknown", checker: verdict.checker, because, witness: [], details: null }];
+    if (verdict.checker === checker) {
+      const named = properties && { properties };
+      return [{ status: "unknown", checker, ...named, because, witness: [], details: null }];
     }
     // What the other checkers found rests on the same reading.
     return verdict.checker === "statistics" ? [verdict] : [];

@@ -112,7 +112,7 @@ const checkTransactions = (
 
   // Each expectation is replaced by the strongest level that it implies and that this history can
   // show. In a history without times, an expectation about real time thus becomes one about program
-  // order.
+  // order. The result names that level, and `unshown-models.ts` keeps it from being a pass.
   const levels = levelsShownBy(history);
   const expected = [
     ...new Set(

@@ -43,6 +43,8 @@ export class CallTable {
   strictOrder: Int32Array | null = null;
   /** Whether the calls state their outcomes. Null until the first call with an end. */
   hasTypes: boolean | null = null;
+  /** Whether any call names its client. */
+  hasClients = false;
   readonly #input: CallSinks;
   /**
    * The fields of all calls, `WIDTH` numbers for each. Calls are numbered in the order of `take`.
@@ -72,6 +74,7 @@ export class CallTable {
     const problem = this.#findOutcomeProblem(record) ?? this.#findResultProblem(record);
     if (problem !== null) problems.add(line, problem);
 
+    this.hasClients ||= process !== ABSENT && process !== NULL;
     const outcome = type === ABSENT ? OK_WORD : type;
     const row = [process, outcome, f, key, value, result, node, error, line, final];
     for (const code of row) this.#fields.push(code);

@@ -207,6 +207,11 @@ export class HistoryBuilder {
     return this.#events;
   }
 
+  /** Whether the events name their clients. */
+  get hasClients(): boolean {
+    return this.#hasProcess === true;
+  }
+
   /** Whether kvtest recorded the events that were taken so far. */
   get isRun(): boolean {
     return this.#nemesis.some(({ phase }) => phase === "run");

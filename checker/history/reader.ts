@@ -112,6 +112,8 @@ export interface ForeignFile {
   readonly hasEchoes: boolean;
   /** Whether the file has times that were left out of the history, because they have no unit. */
   readonly lacksTimeUnit: boolean;
+  /** Whether no operation names its client, so that the history has no sessions of the test. */
+  readonly lacksClients?: boolean;
 }
 
 /** The history, or why the input is none. Reading never throws for invalid input. */
@@ -366,6 +368,7 @@ export class HistoryReader {
       hasTypes: calls.hasTypes !== false,
       hasDeletes: micro.hasDeletes,
       lacksTimeUnit: irregularities.lacksTimeUnit,
+      lacksClients: records.hasCalls === true ? !calls.hasClients : !operations.hasClients,
       hasEchoes: operations.hasEchoes && !operations.isJepsen,
     };
     return {

@@ -37,16 +37,15 @@ export interface WorkloadChoice
  * for operations on single objects, as `detectWorkload` does.
  */
 export function chooseWorkload(
-  { history, test, hasRealTime }: ReadHistory,
+  read: ReadHistory,
   {
     workload: choice = {},
     model,
     stepsMax,
   }: { readonly workload?: WorkloadChoice; readonly stepsMax?: number; readonly model?: unknown },
 ): CheckableWorkload | null {
-  // Without times, only the order within a session is known.
-  const consistency = choice.consistency ??
-    test.consistency ?? [hasRealTime ? "strict-serializable" : "strong-session-serializable"];
+  const { history, test } = read;
+  const consistency = choice.consistency ?? test.consistency ?? [nameStrongestLevel(read)];
 
   // A user who names a model wants it to be used, whatever workload the file looks like.
   const hasModel = model !== undefined && model !== "auto";
@@ -67,6 +66,12 @@ export function chooseWorkload(
   const found = bankOptionsOf(history);
   const { accounts = found.accounts, total = found.total, negative = found.negative } = choice;
   return { name, accounts, total, negative };
+}
+
+/** Without invocations, only the order within a session is known, and without clients not even that. */
+function nameStrongestLevel({ hasRealTime, foreign }: ReadHistory): string {
+  if (hasRealTime) return "strict-serializable";
+  return foreign?.lacksClients === true ? "serializable" : "strong-session-serializable";
 }
 
 /**
