@@ -17,6 +17,7 @@ import type { Pattern } from "../pattern.js";
 import { shownOperation } from "./counterexample.js";
 import { describeDeadEnds } from "./dead-ends.js";
 import { describeState, toJson } from "./describe-state.js";
+import { findLockContext, type LockContext } from "./lock-holders.js";
 import { cutAtStart, cutWeight, findShortestCut, type ObjectCut } from "./object-cut.js";
 import {
   explainCut,
@@ -77,7 +78,7 @@ export function explainObject(finding: KeyViolation): Counterexample {
   const knownReason = beginsLater ? null : findKnownPattern(model, shown);
   const reason = knownReason ?? (chosen === null ? tooMany(shown) : explainCut(model, chosen));
   const showsAllOperations = !beginsLater && shown.length === operations.length;
-  const causes = showsAllOperations ? [] : findCauses(finding, shown);
+  const { causes, remark } = showsAllOperations ? NO_CAUSES : explainState(finding, shown);
   const isExcerpt =
     model.elements !== undefined && causes.length + shown.length < operations.length;
 
@@ -90,7 +91,7 @@ export function explainObject(finding: KeyViolation): Counterexample {
   const beside = chosen === null ? [] : operationsAt(chosen, chosen.beside);
   const example: Counterexample = {
     key,
-    because: `${prefix}${restriction}${reason.because}`,
+    because: `${prefix}${restriction}${reason.because}${remark}`,
     operations: inOrder([...causes, ...shown]).map(shownOperation),
     pattern: namePattern(finding, shown) ?? reason.pattern,
     ...(isExcerpt && { wholeProof: locateProof(operations) }),
@@ -148,12 +149,30 @@ function explainStuck(
   const before = history.filter((op) => op.invoked < endOf(operation));
   const shown = before.filter((op) => op.type === "ok" && endOf(op) > operation.invoked);
   const furthest = `after one of the longest orders ${describeState(model, state)}`;
+  const { causes, remark } = explainState(finding, shown);
   return {
     key,
-    because: `${prefix}${sentenceOf(operation)} (#${operation.invoked}), which no order of the ${before.length} operations up to there explains; ${furthest}`,
-    operations: inOrder([...findCauses(finding, shown), ...shown]).map(shownOperation),
+    because: `${prefix}${sentenceOf(operation)} (#${operation.invoked}), which no order of the ${before.length} operations up to there explains; ${furthest}${remark}`,
+    operations: inOrder([...causes, ...shown]).map(shownOperation),
+    accused: operation.invoked,
     pattern: namePattern(finding, [operation]) ?? "no order",
   };
+}
+
+/** The operations that show how the state came about, and what the sentence adds about them. */
+interface Causes extends Pick<LockContext, "remark"> {
+  readonly causes: readonly Operation[];
+}
+
+const NO_CAUSES: Causes = { causes: [], remark: "" };
+
+function explainState(finding: KeyViolation, shown: readonly Operation[]): Causes {
+  if (builtInName(finding.model) !== "lock") {
+    return { causes: findCauses(finding, shown), remark: "" };
+  }
+  const { operations, remark } = findLockContext(finding.shrunk.withReads, shown);
+  const holders = [...new Set(operations)];
+  return { causes: [...holders, ...findCauses(finding, [...holders, ...shown])], remark };
 }
 
 /**
@@ -175,7 +194,8 @@ function findCauses(finding: KeyViolation, shown: readonly Operation[]): readonl
   const first = Math.min(...named);
   const lastOverwrite = others.findLast((op) => model.effect(op) === "blind" && endOf(op) < first);
   const sources = isTextKey(finding) ? findLatestSources(history, shown) : [];
-  const needed = [...new Set([...sources, lastOverwrite ?? []].flat())].filter(
+  const missed = builtInName(model) === "counter" ? findMissedUpdates(finding, shown) : [];
+  const needed = [...new Set([...sources, ...missed, lastOverwrite ?? []].flat())].filter(
     (op) => !named.has(op.invoked),
   );
 
@@ -193,6 +213,30 @@ function findCauses(finding: KeyViolation, shown: readonly Operation[]): readonl
         : minimize(latest, (candidate) => (suffices(candidate) ? candidate : null), budget);
     return [...fewest, ...needed];
   }
+}
+
+/**
+ * The latest updates that a read of a counter must have seen, if it is too low for them. Without
+ * them the read would only seem to be too high.
+ */
+function findMissedUpdates(
+  { model, history }: KeyViolation,
+  shown: readonly Operation[],
+): readonly Operation[] {
+  const initial = Number(model.init);
+  const read = shown.findLast(({ f }) => f === "read");
+  if (read === undefined) return [];
+
+  const count = Number(read.result);
+  const isTooLow = (updates: readonly Operation[]): boolean =>
+    count < findBounds(read, updates, initial).least;
+  if (!isTooLow(history) || isTooLow(shown)) return [];
+
+  const latest = history
+    .filter((op) => op.f !== "read" && endOf(op) < read.invoked)
+    .slice(-WHOLE_MAX);
+  const enough = latest.findLastIndex((_, first) => isTooLow(latest.slice(first)));
+  return latest.slice(Math.max(0, enough));
 }
 
 const inOrder = (operations: readonly Operation[]): Operation[] =>

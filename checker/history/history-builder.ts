@@ -76,8 +76,10 @@ export interface Irregularities {
   readonly firstIndex: number;
   /** How often time went backwards. */
   readonly backwards: number;
-  /** The largest step backwards, in nanoseconds. */
-  readonly backwardsNs: number;
+  /** The largest step backwards, in the unit of the file. */
+  readonly backwardsBy: number;
+  /** The same in nanoseconds, or null if the unit is not known. */
+  readonly backwardsNs: number | null;
   /** Whether the file has different times, which only order its events because they have no unit. */
   readonly lacksTimeUnit: boolean;
   /** Whether the file has times with a unit, be it stated or assumed. */
@@ -177,7 +179,7 @@ export class HistoryBuilder {
   #missing = 0;
   #missingAt = 0;
   #backwards = 0;
-  #backwardsNs = 0;
+  #backwardsBy = 0;
   #resumed = 0;
 
   #hasInvocations = false;
@@ -378,7 +380,8 @@ export class HistoryBuilder {
       missingAt: this.#missingAt,
       firstIndex: this.#firstIndex,
       backwards: this.#backwards,
-      backwardsNs: this.#backwardsNs,
+      backwardsBy: this.#backwardsBy,
+      backwardsNs: this.#timeScale === 0 ? null : this.#backwardsBy * this.#timeScale,
       lacksTimeUnit: this.#timeScale === 0 && this.#time > this.#timeOrigin,
       hasDurations: this.#toNs(this.#time) > 0,
       named,
@@ -502,7 +505,7 @@ export class HistoryBuilder {
     } else {
       const by = this.#time - time;
       this.#backwards++;
-      this.#backwardsNs = Math.max(this.#backwardsNs, by * this.#timeScale);
+      this.#backwardsBy = Math.max(this.#backwardsBy, by);
       // The threads of Jepsen take the time before they append their event, so only its order of
       // events counts.
       if (!this.#hasIndex && !this.isJepsen) this.#reportOutOfOrder(record);

@@ -500,6 +500,11 @@ function recognise(head: string): Format {
 const listFirst = (names: readonly string[]): string =>
   names.slice(0, NAMES_SHOWN).join(", ") + (names.length > NAMES_SHOWN ? ", ..." : "");
 
+function formatStepBack({ backwardsBy, backwardsNs }: Irregularities): string {
+  if (backwardsNs === null) return `${backwardsBy} of the file's units`;
+  return backwardsNs < 1e6 ? `${backwardsNs} ns` : `${Math.round(backwardsNs / 1e6)} ms`;
+}
+
 function notesOn(found: Irregularities): string[] {
   const notes: string[] = [];
   if (found.missing > 0) {
@@ -508,12 +513,8 @@ function notesOn(found: Irregularities): string[] {
     );
   }
   if (found.backwards > 0) {
-    const by =
-      found.backwardsNs < 1e6
-        ? `${found.backwardsNs} ns`
-        : `${Math.round(found.backwardsNs / 1e6)} ms`;
     notes.push(
-      `time goes back ${formatCount(found.backwards, "time")}, by up to ${by}; the order of the lines is used`,
+      `time goes back ${formatCount(found.backwards, "time")}, by up to ${formatStepBack(found)}; the order of the lines is used`,
     );
   }
 

@@ -50,6 +50,8 @@ export interface Counterexample {
    * about the others.
    */
   readonly causes?: readonly number[];
+  /** The invocation that no order can pass, if `operations` were not shrunk around it. */
+  readonly accused?: number;
   /** Set if `operations` are only an excerpt of the proof. */
   readonly wholeProof?: ProofExtent;
   /** Name of the pattern, if it has one: "stale read", "lost update", "new-old inversion", ... */

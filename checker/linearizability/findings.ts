@@ -45,6 +45,10 @@ function quoteRefusal(operations: readonly ShownOperation[], history: History): 
   const { f, error = null } = findOperation(history, shown?.invoked ?? null) ?? {};
   if (error === null) return [];
 
+  // `mismatch` is kvtest's name for a refusal. Only what follows it comes from the database.
+  const reply = error.replace(/^mismatch(?::\s*|$)/, "");
+  const quote = reply === "" ? "" : `The reply was: ${truncate(reply, 120)}.`;
   const advice = f === "cas" ? (readRunRecord(history)?.refusalAdvice ?? "") : "";
-  return [`The reply was: ${truncate(error.replace(/^mismatch: /, ""), 120)}. ${advice}`.trimEnd()];
+  const text = `${quote} ${advice}`.trim();
+  return text === "" ? [] : [text];
 }

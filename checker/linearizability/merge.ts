@@ -1,11 +1,11 @@
 /** Combines the results of all keys into one verdict. */
 
-import { sumBy } from "es-toolkit";
+import { maxBy, sumBy } from "es-toolkit";
 import type { RemainingSteps } from "../base/minimize.js";
 import { formatCount } from "../base/text.js";
 import { locateProof } from "../history/proof-extent.js";
 import type { CheckResult, Validity } from "../verdict.js";
-import type { Counterexample, LinearizabilityDetails } from "./details.js";
+import type { Counterexample, LinearizabilityDetails, ShownOperation } from "./details.js";
 import type { KeyCheck, KeyResult } from "./key-check.js";
 
 /** The default budget of each key. A search uses it up within about twenty seconds. */
@@ -93,14 +93,31 @@ export function mergeResults({
   };
 }
 
-/** A counterexample that could not be shrunk may have most of the history. Its end stands for it. */
+/**
+ * A counterexample that could not be shrunk may have most of the history. Its excerpt has the
+ * operation that no order can pass, however early that began, and then the latest operations that
+ * led to the state which contradicts it. Those that only overlap it come last.
+ */
 function limitOperations(example: Counterexample): Counterexample {
-  if (example.operations.length <= SHOWN_MAX) return example;
+  const { operations: all, causes, wholeProof = locateProof(all) } = example;
+  if (all.length <= SHOWN_MAX) return example;
 
-  const operations = example.operations.slice(-SHOWN_MAX);
-  const causes = example.causes?.filter((invoked) => invoked >= operations[0]!.invoked);
-  const { wholeProof = locateProof(example.operations) } = example;
-  return { ...example, operations, ...(causes && { causes }), wholeProof };
+  // Without a search, all that is known is that the violation was complete with the last answer.
+  const accused = example.accused ?? maxBy(all, ({ completed }) => completed ?? -1)!.invoked;
+  const isCause = new Set(causes);
+  const isExplained = ({ invoked }: ShownOperation): boolean =>
+    causes === undefined ? invoked === accused : !isCause.has(invoked);
+  const precedes = ({ completed }: ShownOperation): boolean => (completed ?? Infinity) < accused;
+
+  // The most important operations come last, and the sort keeps the order of the others.
+  const rank = (op: ShownOperation): number => (isExplained(op) ? 2 : Number(precedes(op)));
+  const operations = all
+    .toSorted((a, b) => rank(a) - rank(b))
+    .slice(-SHOWN_MAX)
+    .sort((a, b) => a.invoked - b.invoked);
+
+  const kept = operations.map(({ invoked }) => invoked).filter((invoked) => isCause.has(invoked));
+  return { ...example, operations, ...(causes && { causes: kept }), wholeProof };
 }
 
 const listKeys = (results: readonly KeyResult[]): string[] =>

@@ -122,12 +122,13 @@ const check = (history: History, checker: Name): CheckResult<CounterDetails> => 
   const summed = adds.filter((op) => op.type !== "fail" && op.invoked < worst.completed);
   const proof = earlier === undefined ? [...summed, read] : [earlier, read];
   const wholeProof = locateLongProof(proof);
+  const excerpt = [read, ...earlierAdds.slice(-SAMPLES_MAX)];
   return {
     status: "invalid",
     checker,
     because,
     witness: [...witness].sort((a, b) => a - b),
-    example: listInvocations(wholeProof === undefined ? proof : [read]),
+    example: listInvocations(wholeProof === undefined ? proof : excerpt),
     wholeProof,
     details,
   };

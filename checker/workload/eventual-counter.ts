@@ -97,13 +97,13 @@ export const checkEventualCounter = (history: History): CheckResult<EventualCoun
       .slice(0, 5)
       .map(([node, result]) => `${node} returned ${JSON.stringify(result)}`);
     const because = `after all additions ${found.join(", ")}, expected ${expected}`;
-    return refute(because, [...wrong, ...adds]);
+    return refute(because, [...wrong.slice(0, SAMPLES_MAX), ...adds]);
   }
 
   const [first] = impossible;
   if (first !== undefined) {
     const because = `${first.node ?? "a node"} returned ${JSON.stringify(first.result)}, more than had been added`;
-    return refute(because, [...impossible, ...adds]);
+    return refute(because, [...impossible.slice(0, SAMPLES_MAX), ...adds]);
   }
 
   const unanswered = describeUnansweredRead(history, finalReads);
