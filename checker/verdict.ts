@@ -6,6 +6,7 @@ import type { Finding } from "./finding.js";
 import type { ProofExtent } from "./history/proof-extent.js";
 import type { Pattern } from "./pattern.js";
 import type { Row } from "./row.js";
+import type { Untested } from "./run/completion.js";
 import type { Excuse } from "./run/excuses.js";
 
 /**
@@ -72,6 +73,8 @@ export interface CheckResult<Details = unknown> {
   readonly lostWrites?: LostWrites;
   /** What this checker has seen and not counted. Absent if there is nothing. */
   readonly excuses?: readonly Excuse[];
+  /** For a valid verdict: what the checker would have accepted even if it were wrong. */
+  readonly untested?: readonly Untested[];
 }
 
 export type { Row };

@@ -1,6 +1,6 @@
 /**
  * Jepsen's bank test: transfers move money between accounts, so every read must find the same
- * total.
+ * total, and balances to which the transfers can lead.
  */
 
 import { sumBy } from "es-toolkit";
@@ -9,10 +9,13 @@ import { formatCount } from "../base/text.js";
 import type { Json } from "../history/event.js";
 import { clientOf, type History, type Operation } from "../history/operation.js";
 import type { CheckResult } from "../verdict.js";
+import { followTransfers } from "./bank-transfers.js";
 import {
   collectWitness,
   type FindingDetails,
   listInvocations,
+  locateLongProof,
+  SAMPLES_MAX,
   summarizeFindings,
   unknownVerdict,
   type WorkloadFinding,
@@ -40,8 +43,8 @@ export interface BankDetails extends FindingDetails {
  * Checks every ok `read`, whose result is an object from account to balance, or a list of balances.
  * An account without a row has no money. Errors are unknown accounts, balances that are no numbers,
  * a wrong total and, unless allowed, negative balances. Sound if transfers are atomic: then no
- * state has these errors, whether or not transfers of unknown outcome took effect. Not complete: a
- * read of a state that never existed passes if its total is right.
+ * state has these errors, whether or not transfers of unknown outcome took effect. Reads without
+ * them must also follow from the transfers, see `bank-transfers.ts`.
  */
 export const checkBank = (history: History, options: BankOptions): CheckResult<BankDetails> => {
   const reads = history.operations.filter(({ f, type }) => f === "read" && type === "ok");
@@ -58,7 +61,10 @@ export const checkBank = (history: History, options: BankOptions): CheckResult<B
   }
   if (errors.length === 0) {
     const because = `${formatCount(reads.length, "read")} of ${formatCount(options.accounts.length, "account")} found ${options.total} in total`;
-    return { status: "valid", checker, because, witness: [], details };
+    const { finding, doubt, untested } = followTransfers(history, reads, options.accounts);
+    if (finding !== null) return reportUnexplained(finding, details);
+    if (doubt !== undefined) return unknownVerdict(checker, doubt, details);
+    return { status: "valid", checker, because, witness: [], details, untested };
   }
 
   const wrongReads = new Set(errors.flatMap(({ proof }) => proof));
@@ -79,6 +85,23 @@ export const checkBank = (history: History, options: BankOptions): CheckResult<B
     details,
   };
 };
+
+function reportUnexplained(
+  finding: WorkloadFinding,
+  details: BankDetails,
+): CheckResult<BankDetails> {
+  const { because, proof } = finding;
+  const wholeProof = locateLongProof(proof);
+  return {
+    status: "invalid",
+    checker: "bank",
+    because,
+    witness: collectWitness(wholeProof === undefined ? proof : proof.slice(0, SAMPLES_MAX)),
+    wholeProof,
+    pattern: "impossible balance",
+    details: { ...details, ...summarizeFindings([finding]) },
+  };
+}
 
 const findErrors = (
   op: Operation,

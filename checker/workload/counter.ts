@@ -10,8 +10,10 @@ import { countBelow } from "../base/lists.js";
 import { formatCount } from "../base/text.js";
 import type { Json } from "../history/event.js";
 import { clientOf, endOf, type History, type Operation } from "../history/operation.js";
+import type { Untested } from "../run/completion.js";
 import { RETRY_HINT } from "../sentence.js";
 import type { CheckResult } from "../verdict.js";
+import { checkSums } from "./counter-sums.js";
 import {
   collectWitness,
   countOutcomes,
@@ -51,8 +53,8 @@ export interface CounterDetails {
  * counter). The lower bound of a read is the sum of the positive additions that completed before it
  * began and the negative ones that began before it ended; the upper bound is the reverse. Sound for
  * a linearizable counter: an addition of unknown outcome may or may not count. A counter that only
- * grows must also return at least what an earlier read did. Not complete: every value between the
- * bounds is accepted.
+ * grows must also return at least what an earlier read did. Between the bounds, a read must
+ * be a sum of whole additions. Not complete: two reads may disagree on which ones they have.
  */
 export const checkCounter = (history: History): CheckResult<CounterDetails> =>
   check(history, "counter");
@@ -62,6 +64,15 @@ export const checkPnCounter = (history: History): CheckResult<CounterDetails> =>
   check(history, "pn-counter");
 
 type Name = "counter" | "pn-counter";
+
+const SUMS: Untested = {
+  what: ["whether each read is a sum of whole additions"],
+  why: "the amounts are fractions, or have too many sums",
+};
+const ONE_ORDER: Untested = {
+  what: ["whether all reads fit one order of the additions"],
+  why: "kvtest check --model counter searches for one",
+};
 
 const check = (history: History, checker: Name): CheckResult<CounterDetails> => {
   const adds = history.operations.filter(({ f }) => f === "add");
@@ -95,8 +106,24 @@ const check = (history: History, checker: Name): CheckResult<CounterDetails> => 
 
   const { worst } = details;
   if (worst === null) {
+    const possible = adds.filter(({ type }) => type !== "fail");
+    const { wrong, isComplete } = checkSums(possible, reads);
+    if (wrong !== null) {
+      const range = bounds.find(({ invoked }) => invoked === wrong.invoked)!;
+      const because = `client ${clientOf(wrong)} read ${JSON.stringify(wrong.result)} (#${wrong.invoked}), which lies within its bounds of ${range.low} to ${range.high}, but is no sum of whole additions`;
+      const summed = possible.filter(({ invoked }) => invoked < range.completed).reverse();
+      const wholeProof = locateLongProof([wrong, ...summed]);
+      const witness = collectWitness([
+        wrong,
+        ...(wholeProof ? summed.slice(0, SAMPLES_MAX) : summed),
+      ]);
+      const found = detailsOf(adds, reads.length, [range]);
+      return { status: "invalid", checker, because, witness, wholeProof, details: found };
+    }
+
     const because = `${formatCount(reads.length, "read")} of ${formatCount(adds.length, "addition")}, each within its bounds`;
-    return { status: "valid", checker, because, witness: [], details };
+    const untested = [...(isComplete ? [] : [SUMS]), ONE_ORDER];
+    return { status: "valid", checker, because, witness: [], details, untested };
   }
 
   const isTooHigh = Number(worst.value) > worst.high;

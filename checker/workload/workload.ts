@@ -1,12 +1,13 @@
 /** Selects and runs the checker for a workload. */
 
-import { sum } from "es-toolkit";
+import { sum, uniqBy } from "es-toolkit";
 import { addTo } from "../base/lists.js";
 import { formatCount } from "../base/text.js";
 import { checkIsolation, type IsolationOptions } from "../check-isolation.js";
 import type { DetailsByChecker } from "../checks.js";
 import { endOf, type History, type Operation } from "../history/operation.js";
 import { columnsOf, withOperations } from "../history/operation-columns.js";
+import type { Untested } from "../run/completion.js";
 import { type CheckResult, worstValidity } from "../verdict.js";
 import { checkBank } from "./bank.js";
 import { checkCausalReverse } from "./causal-reverse.js";
@@ -55,8 +56,14 @@ const forEachKey =
     const invoked = verdicts.flatMap(({ lostWrites }) => lostWrites?.invoked ?? []);
     const isMeasured = count > 0 || counts.length === verdicts.length;
 
+    const untested = uniqBy(
+      worst.flatMap((one) => one.untested ?? []),
+      ({ what }) => what.join(),
+    );
+
     return {
       ...firstWorst,
+      ...(untested.length > 0 && { untested }),
       because: `key ${key}: ${firstWorst.because}${more}`,
       // The details of one key would be mistaken for those of all keys.
       details: null,
@@ -200,6 +207,17 @@ export const CHECKERS_OF_FINAL_STATE: readonly WorkloadChecker[] = [
   "kafka",
 ];
 
+/** What these checkers never look at. The others, and these too, add what depends on the history. */
+const UNCHECKED: { readonly [name in WorkloadChecker]?: Untested } = {
+  "total-queue": { what: ["the order of the elements"], why: "--workload queue checks it" },
+  lock: {
+    what: ["overlaps in the last tenth of a lease"],
+    why: "clocks and timers may be off by that much",
+  },
+  watch: { what: ["changes that delete a key"], why: "the workload only writes" },
+  log: { what: ["consumer groups"], why: "a group may move a log at any time" },
+};
+
 type OptionsOf<Check> = Check extends (history: History, options: infer Options) => unknown
   ? Options
   : never;
@@ -242,5 +260,9 @@ export const checkWorkload = (history: History, workload: CheckableWorkload): Ch
     history: History,
     options: CheckableWorkload,
   ) => CheckResult;
-  return check(history, workload);
+  const verdict = check(history, workload);
+  const unchecked = UNCHECKED[name];
+  return verdict.status === "valid" && unchecked !== undefined
+    ? { ...verdict, untested: [...(verdict.untested ?? []), unchecked] }
+    : verdict;
 };

@@ -191,12 +191,15 @@ export const NO_FAULTS: Untested = {
   isOptIn: true,
 };
 
-function listUntested({ verdicts }: RunVerdict): readonly Untested[] {
+function listUntested({ verdicts, expectedChecks }: RunVerdict): readonly Untested[] {
+  const unchecked = verdicts
+    .filter(({ checker }) => expectedChecks.includes(checker))
+    .flatMap(({ untested = [] }) => untested);
   const completion = findDetails(verdicts, "completed");
-  if (completion === null) return [];
+  if (completion === null) return unchecked;
 
   const hasNoFault = findDetails(verdicts, "tested")?.began === 0;
-  return [...(hasNoFault ? [NO_FAULTS] : []), ...completion.untested];
+  return [...(hasNoFault ? [NO_FAULTS] : []), ...completion.untested, ...unchecked];
 }
 
 /** Lists as many of the items as fit into `columns`, at least one, and counts the others. */

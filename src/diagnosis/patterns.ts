@@ -184,7 +184,7 @@ const PATTERNS = new Map<string, Words>(
     ],
     "impossible balance": [
       "an account had an impossible balance",
-      "a balance is negative, is no number, or belongs to an unknown account",
+      "a balance does not follow from the transfers, is negative, is no number, or belongs to an unknown account",
     ],
     "wrong count": ["a counter was wrong", "a read is outside of what the additions so far allow"],
     "wrong elements": [

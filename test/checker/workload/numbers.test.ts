@@ -35,15 +35,12 @@ const counters = (signs: boolean, maxErrorRate: number) =>
     });
   });
 
-/**
- * The lowest and highest sum that this read may return, for all choices of the additions that may
- * count.
- */
-const bounds = ({ operations }: History, read: Operation): readonly [number, number] => {
+/** The sums that this read may return, for all choices of the additions that may count. */
+const listSums = ({ operations }: History, read: Operation): readonly number[] => {
   const adds = operations.filter(
     ({ f, type, invoked }) => f === "add" && type !== "fail" && invoked < endOf(read),
   );
-  const sums = adds.reduce<readonly number[]>(
+  return adds.reduce<readonly number[]>(
     (some, op) => {
       const definite = endOf(op) < read.invoked;
       const amount = op.value as number;
@@ -51,7 +48,6 @@ const bounds = ({ operations }: History, read: Operation): readonly [number, num
     },
     [0],
   );
-  return [Math.min(...sums), Math.max(...sums)];
 };
 
 const step = (sum: number, op: Operation): readonly number[] => {
@@ -63,14 +59,14 @@ for (const [name, check, signs] of [
   ["counter", checkCounter, false],
   ["pn-counter", checkPnCounter, true],
 ] as const) {
-  test(`${name}: a read is an error exactly if it is not between the lowest and highest possible sum or a grow-only counter went down, and a linearizable history is never invalid`, () => {
+  test(`${name}: a read is an error exactly if it is no possible sum or a grow-only counter went down, and a linearizable history is never invalid`, () => {
     const answers = new VerdictCounts();
     forAll(counters(signs, 0.3), rounds(20_000), (history) => {
       const verdict = check(history);
       const reads = history.operations.filter(({ f, type }) => f === "read" && type === "ok");
       const isPossible = (read: Operation): boolean => {
-        const [low, high] = bounds(history, read);
-        return low <= (read.result as number) && (read.result as number) <= high;
+        const sums = listSums(history, read);
+        return Math.min(...sums) <= Number(read.result) && Number(read.result) <= Math.max(...sums);
       };
       const wentDown = (read: Operation): boolean =>
         reads.some(
@@ -79,7 +75,11 @@ for (const [name, check, signs] of [
             endOf(one) < read.invoked &&
             (one.result as number) > (read.result as number),
         );
-      const wrong = reads.filter((read) => !isPossible(read) || (!signs && wentDown(read)));
+      const outside = reads.filter((read) => !isPossible(read) || (!signs && wentDown(read)));
+      const between = reads.filter(
+        (read) => !listSums(history, read).includes(Number(read.result)),
+      );
+      const wrong = outside.length > 0 ? outside : between.slice(0, 1);
       answers.add(verdict.status);
       const reported = verdict.details.errors.map(({ invoked }) => invoked);
       expect(reported).toEqual(wrong.map(({ invoked }) => invoked));
@@ -88,6 +88,15 @@ for (const [name, check, signs] of [
     expect(answers.least("valid", "invalid")).toBeGreaterThan(rounds(2000));
   });
 }
+
+test("a read must not have half of an addition", () => {
+  const judge = (count: number) =>
+    checkCounter(historyOf([[0, "invoke", "add", 10], ...okRows(1, "read", null, count)]));
+  expect([0, 5, 10].map((count) => judge(count).status)).toEqual(["valid", "invalid", "valid"]);
+  expect(judge(5).because).toBe(
+    "client 1 read 5 (#1), which lies within its bounds of 0 to 10, but is no sum of whole additions",
+  );
+});
 
 test("a lost addition is proven by the read and the additions before it", () => {
   const verdict = checkCounter(

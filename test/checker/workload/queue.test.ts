@@ -3,9 +3,11 @@ import type { Json } from "../../../checker/history/event.js";
 import type { Operation } from "../../../checker/history/operation.js";
 import { checkFifoQueue } from "../../../checker/workload/queue.js";
 import { checkTotalQueue } from "../../../checker/workload/total-queue.js";
+import { resultOf } from "../../check/result-of.js";
 import { drawn, forAll } from "../../support/drawn.js";
 import { longTest } from "../../support/long-tests.js";
 import { rounds } from "../../support/rounds.js";
+import { inTurn } from "../history/in-turn.js";
 import { okRows } from "./ok-rows.js";
 import { generateHistory, historyOf, isLinearizable, VerdictCounts } from "./random-history.js";
 
@@ -188,4 +190,9 @@ test("repeated elements are supported", () => {
   ]);
   expect(checkFifoQueue(again).status).toBe("valid");
   expect(checkTotalQueue(again).status).toBe("valid");
+});
+
+test("a pass of total-queue says that the order was not tested", () => {
+  const text = inTurn("enqueue 1", "enqueue 2", "drain nil -> [2 1]");
+  expect(resultOf(text).untested).toEqual(["the order of the elements"]);
 });
