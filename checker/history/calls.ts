@@ -29,7 +29,7 @@ interface CallSinks {
 }
 
 /** The number of fields that `take` stores for each call. The first field is the process. */
-const WIDTH = 10;
+const WIDTH = 11;
 /** Ranks order events that have the same time. Completions have this highest rank by default. */
 const LAST_RANK = 0x7fffffff;
 
@@ -76,7 +76,7 @@ export class CallTable {
 
     this.hasClients ||= process !== ABSENT && process !== NULL;
     const outcome = type === ABSENT ? OK_WORD : type;
-    const row = [process, outcome, f, key, value, result, node, error, line, final];
+    const row = [process, outcome, f, key, value, result, node, error, line, final, record.seek];
     for (const code of row) this.#fields.push(code);
     this.#startTimes.push(start);
     this.#endTimes.push(Number.isNaN(end) ? Number.POSITIVE_INFINITY : end);
@@ -220,7 +220,8 @@ export class CallTable {
     record.node = rows[at++]!;
     record.error = rows[at++]!;
     record.line = rows[at++]!;
-    record.final = rows[at]!;
+    record.final = rows[at++]!;
+    record.seek = rows[at]!;
   }
 
   /**

@@ -49,6 +49,7 @@ function* eventsOf(history: History): Generator<HistoryEvent, void> {
         time: op.invokedTime,
         value: op.value,
         ...(columns.finalReads.has(event) ? { final: true } : {}),
+        ...(columns.seeks?.has(event) === true ? { "seek-to-beginning?": true } : {}),
       };
     } else {
       const { type, completedTime, result: value, error, siblings, redirectedTo } = op;

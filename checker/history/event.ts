@@ -42,6 +42,8 @@ export interface OpEvent {
   readonly error?: string;
   /** On invocations of reads that Jepsen marks as final. */
   readonly final?: true;
+  /** On invocations of Jepsen's `assign` that go back to the beginning of their logs. */
+  readonly "seek-to-beginning?"?: true;
   /** On ok reads that returned several siblings: all of them. */
   readonly siblings?: readonly Json[];
 }

@@ -709,6 +709,7 @@ export class HistoryBuilder {
     if (record.node !== ABSENT) this.#setNode(row, record.node);
     if (record.isTransaction) this.#addTransaction(record, row);
     if (record.final === TRUE) this.table.finalReads.add(event);
+    if (record.seek === TRUE) this.table.seeks?.add(event);
   }
 
   #complete(record: HistoryRecord, event: number, slot: number): void {
@@ -740,6 +741,7 @@ export class HistoryBuilder {
     table.result[row] = result === ABSENT ? NULL : result;
     if (type === OK_WORD) this.#interpretResult(record, row, result);
 
+    if (record.seek === TRUE) table.seeks?.add(table.invoked[row]!);
     if (record.node !== ABSENT) this.#setNode(row, record.node);
     if (record.redirectedTo !== ABSENT && record.redirectedTo !== NULL) {
       table.redirects.set(row, this.#values.text(record.redirectedTo));

@@ -17,6 +17,7 @@ import {
   PROCESS,
   REDIRECTED_TO,
   RESULT,
+  SEEK,
   SIBLINGS,
   TIME,
   TYPE,
@@ -40,6 +41,7 @@ const FIELDS = [
   "fault",
   "final",
   "redirectedTo",
+  "seek-to-beginning?",
   "time",
   "start",
   "end",
@@ -74,6 +76,7 @@ export class HistoryRecord {
   fault = ABSENT;
   final = ABSENT;
   redirectedTo = ABSENT;
+  seek = ABSENT;
   /** A hash of the members that have no field; 0 if there are none. */
   unused = 0;
   /**
@@ -130,13 +133,16 @@ export class HistoryRecord {
       case REDIRECTED_TO:
         this.redirectedTo = code;
         break;
+      case SEEK:
+        this.seek = code;
+        break;
     }
   }
 
   clear(): void {
     this.index = this.process = this.type = this.f = this.key = this.value = this.result = ABSENT;
     this.node = this.redirectedTo = this.error = this.siblings = this.phase = this.fault = ABSENT;
-    this.final = ABSENT;
+    this.final = this.seek = ABSENT;
     this.unused = 0;
     this.time = this.start = this.end = Number.NaN;
     this.isTransaction = false;

@@ -68,6 +68,11 @@ export interface OperationColumns {
    * time to recover.
    */
   readonly finalReads: ReadonlySet<number>;
+  /**
+   * The invocations of each `assign` that goes back to the beginning of its logs. Null if the
+   * format of the file cannot say that.
+   */
+  readonly seeks: ReadonlySet<number> | null;
   /** Returns a row as an object. */
   operation(row: number): Operation;
   /** The line of each event. Empty if the history was not read from a file. */
@@ -129,8 +134,8 @@ export function withChanges(
 
 /** The same history with other operations, which are in the order of their invocations. */
 export function withOperations(history: History, operations: readonly Operation[]): History {
-  const { initial, finalReads, lines } = columnsOf(history);
-  return historyOf({ ...columnsFrom(operations), initial, finalReads, lines }, history);
+  const { initial, finalReads, seeks, lines } = columnsOf(history);
+  return historyOf({ ...columnsFrom(operations), initial, finalReads, seeks, lines }, history);
 }
 
 /** The same history, with an unknown outcome for the operations in `rows`. */
@@ -325,6 +330,7 @@ export class OperationTable {
   readonly siblings = new Map<number, number>();
   readonly lines = new Ints();
   readonly finalReads = new Set<number>();
+  seeks: Set<number> | null = new Set();
   /** The names, as numbers in `f`, of the operations that choose their value at execution. */
   readonly choosing = new Set<number>();
 
@@ -420,6 +426,7 @@ export class OperationTable {
       count,
       initial: new Map(),
       finalReads: this.finalReads,
+      seeks: this.seeks,
       operation: (row) => new StoredOperation(columns, row),
       values: this.values,
       process,

@@ -449,6 +449,8 @@ export class HistoryReader {
     if (format === "json" || format === "edn") {
       this.#reader = new RecordFormat(input, format === "edn");
     } else if (format === "log") {
+      // A line of a log has only the process, the type, the name and the value of its event.
+      operations.table.seeks = null;
       this.#reader = new LogFormat(input);
     } else if (map === null) {
       this.#formatProblem = `unknown format: ${FORMATS[format]} (expected JSON, a file of Jepsen, or --map)`;

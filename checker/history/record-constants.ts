@@ -21,11 +21,12 @@ export const PHASE = 10;
 export const FAULT = 11;
 export const FINAL = 12;
 export const REDIRECTED_TO = 13;
-export const TIME = 14;
-export const START = 15;
-export const END = 16;
+export const SEEK = 14;
+export const TIME = 15;
+export const START = 16;
+export const END = 17;
 /** The field of a name that has no meaning for kvtest. */
-export const UNUSED = 17;
+export const UNUSED = 18;
 
 /**
  * Bytes are compared after XOR with the digit 0, so that digits are 0 to 9 and all others are

@@ -33,6 +33,7 @@ export function lineOf(event: HistoryEvent): string {
   if (event.redirectedTo !== undefined) line += `,"redirectedTo":${quote(event.redirectedTo)}`;
   if (event.error !== undefined) line += `,"error":${JSON.stringify(event.error)}`;
   if (event.final === true) line += ',"final":true';
+  if (event["seek-to-beginning?"] === true) line += ',"seek-to-beginning?":true';
   if (event.siblings !== undefined) line += `,"siblings":${JSON.stringify(event.siblings)}`;
   return `${line}}`;
 }

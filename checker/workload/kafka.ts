@@ -11,6 +11,7 @@ import type { Json } from "../history/event.js";
 import { clientOf, type History, type Operation } from "../history/operation.js";
 import { columnsOf, withChanges } from "../history/operation-columns.js";
 import { sortNumbers } from "../quantile.js";
+import type { Untested } from "../run/completion.js";
 import { RETRY_HINT } from "../sentence.js";
 import type { CheckResult } from "../verdict.js";
 import {
@@ -27,6 +28,7 @@ import {
   type WorkloadFinding,
 } from "./evidence.js";
 import { listLogSteps, type Poll } from "./log-steps.js";
+import { findCommitted, findEarlyReads } from "./log-transactions.js";
 
 type KafkaErrorKind =
   | "phantom"
@@ -54,8 +56,8 @@ export interface KafkaDetails extends FindingDetails {
  * - `poll` returns for each key `{ from, committed?, messages: [[offset, message], ...] }`. `from`
  *   is the requested offset, and `committed` the committed offset if `from` was taken from it.
  * - `replay`: the same for polls from offset 0 until nothing new is returned.
- * - Jepsen's lists of sends and polls, see `log-steps.ts`. Each step is checked, but not that the
- *   steps of a transaction are atomic.
+ * - Jepsen's lists of sends and polls, see `log-steps.ts`. Each list is a transaction, see
+ *   `log-transactions.ts`.
  *
  * Errors:
  *
@@ -69,6 +71,7 @@ export interface KafkaDetails extends FindingDetails {
  *   invoked after all sends
  * - committed-too-far: a reader that starts at the committed offset misses a message whose offset
  *   nobody had committed
+ * - precommitted-read, circular-read: a transaction polled a message before that was committed
  *
  * Offsets may have gaps, and polls may return nothing. `lost` is therefore a claim about the end of
  * the history. All other errors are proofs.
@@ -78,15 +81,17 @@ export interface KafkaDetails extends FindingDetails {
  */
 export const checkKafka = (history: History): CheckResult<KafkaDetails> => {
   const checker = "kafka";
-  const { sends, polls, problem } = listLogSteps(history);
+  const steps = listLogSteps(history);
+  const { sends, polls, problem } = steps;
   const logs = groupByKey(sends, polls);
 
   // A run replays the logs after each trial. A message may be lost after such a read-back, so only
   // the replays of the last one are final.
   const readBackFrom =
     history.run?.findLast(({ f }) => f === "read-back" || f === "final")?.index ?? -1;
-  const checks = Array.from(logs, ([key, log]) => new LogCheck(key, log, readBackFrom));
-  const errors = checks.flatMap((check) => check.run());
+  const context = { readBackFrom, committed: findCommitted(steps) };
+  const checks = Array.from(logs, ([key, log]) => new LogCheck(key, log, context));
+  const errors = [...checks.flatMap((check) => check.run()), ...findEarlyReads(steps)];
   const details = createDetails(sends, polls, checks, errors);
 
   if (problem !== null) {
@@ -122,13 +127,32 @@ export const checkKafka = (history: History): CheckResult<KafkaDetails> => {
     return unknownVerdict(checker, because, details);
   }
 
-  const ordered = `of ${formatCount(logs.size, "log")} in the same order`;
+  const returned = `the polls returned ${formatCount(details.read, "message")} of ${formatCount(logs.size, "log")} in the same order`;
   const because =
     unseen.length === 0
-      ? `all readers saw the ${formatCount(details.read, "message")} ${ordered}`
-      : `the polls returned ${formatCount(details.read, "message")} ${ordered}; ${unread}, and may still be there`;
-  return { status: "valid", checker, because, witness: [], details, lostWrites };
+      ? `${returned}, among them all that were acknowledged`
+      : `${returned}; ${unread}, and may still be there`;
+  const untested = listUntested(history, sends);
+  return { status: "valid", checker, because, witness: [], details, lostWrites, untested };
 };
+
+function listUntested(history: History, sends: readonly Operation[]): readonly Untested[] {
+  const { names, seeks } = columnsOf(history);
+  const untested: Untested[] = [];
+  if (names.includes("subscribe")) {
+    const why = "its group may move a log at any time";
+    untested.push({ what: ["whether a subscriber continues where it was"], why });
+  }
+  if (names.includes("assign") && seeks === null) {
+    const why = "only history.edn says whether it seeks to the beginning";
+    untested.push({ what: ["where a client continues after an assign"], why });
+  }
+  if (sends.some(({ invoked }, i) => invoked === sends[i - 1]?.invoked)) {
+    const why = "a poll may end anywhere";
+    untested.push({ what: ["whether the messages of a transaction appear at once"], why });
+  }
+  return untested;
+}
 
 /** The last successful poll that returned no message, or that is marked as final. */
 function findLastPollAtEnd(history: History, polls: readonly Poll[]): Operation | undefined {
@@ -180,10 +204,21 @@ interface MessageRecord {
 
 const format = (message: Json): string => JSON.stringify(message);
 
+/** What the check of one log needs to know about the whole history. */
+interface Context {
+  /** Only the replays after this event show what is kept. */
+  readonly readBackFrom: number;
+  /** See `findCommitted`. */
+  readonly committed: ReadonlyMap<number, Operation>;
+}
+
 /** Finds the errors of one log. */
 class LogCheck {
   readonly #key: string;
   readonly #log: Log;
+  readonly #context: Context;
+  /** The sends that are known to have happened, and those of them whose offset is known too. */
+  readonly #due: readonly Operation[];
   readonly #acknowledged: readonly Operation[];
   readonly #finalReplays: ReadonlySet<Poll>;
   readonly #numbers = new Interner();
@@ -193,11 +228,13 @@ class LogCheck {
   readonly #byOffset = new Map<number, Observation>();
   readonly #errors = new Map<string, WorkloadFinding>();
 
-  /** Only the replays after the event `readBackFrom` show what is kept. */
-  constructor(key: string, log: Log, readBackFrom: number) {
+  constructor(key: string, log: Log, context: Context) {
+    const { readBackFrom, committed } = context;
     this.#key = key;
     this.#log = log;
-    this.#acknowledged = log.sends.filter(({ type }) => type === "ok");
+    this.#context = context;
+    this.#due = log.sends.filter(({ type, invoked }) => type === "ok" || committed.has(invoked));
+    this.#acknowledged = this.#due.filter(({ result }) => result !== null);
 
     const finalFrom = log.sends.reduce(
       (last, op) => Math.max(last, completionOf(op)),
@@ -216,7 +253,7 @@ class LogCheck {
   /** The acknowledged sends whose messages nobody read, and that no final replay has covered. */
   listUnseen(): readonly Operation[] {
     if (this.#finalReplays.size > 0) return [];
-    return this.#acknowledged.filter(({ value }) => !this.#recordOf(value).isPolled);
+    return this.#due.filter(({ value }) => !this.#recordOf(value).isPolled);
   }
 
   run(): readonly WorkloadFinding[] {
@@ -232,7 +269,10 @@ class LogCheck {
   /** Several readers can find the same error, so it is identified by its text. */
   #add(kind: KafkaErrorKind, what: string, proof: readonly Operation[]): void {
     const because = `log ${this.#key}: ${what}`;
-    if (!this.#errors.has(because)) this.#errors.set(because, { kind, because, proof });
+    if (this.#errors.has(because)) return;
+
+    const commits = proof.flatMap(({ invoked }) => this.#context.committed.get(invoked) ?? []);
+    this.#errors.set(because, { kind, because, proof: [...proof, ...commits] });
   }
 
   #recordOf(message: Json): MessageRecord {
@@ -298,8 +338,9 @@ class LogCheck {
     }
   }
 
-  #checkPoll({ op, from, messages }: Poll, offsets: Float64Array): void {
+  #checkPoll({ op, from, after, messages }: Poll, offsets: Float64Array): void {
     const node = op.node ?? "a node";
+    const proof = after === undefined ? [op] : [after, op];
     let lowestExpected = from;
     for (const { 0: offset } of messages) {
       if (offset < lowestExpected) {
@@ -307,7 +348,7 @@ class LogCheck {
           lowestExpected === from
             ? `for a poll from offset ${from}`
             : `after offset ${lowestExpected - 1}`;
-        this.#add("nonmonotonic-poll", `${node} returned offset ${offset} ${before}`, [op]);
+        this.#add("nonmonotonic-poll", `${node} returned offset ${offset} ${before}`, proof);
         return;
       }
 
@@ -316,7 +357,7 @@ class LogCheck {
       if (skipped !== undefined && skipped < offset) {
         const missed = this.#byOffset.get(skipped)!;
         const what = `${node} returned offset ${offset} without message ${format(missed.message)} at offset ${skipped} for a poll from offset ${from}`;
-        this.#add("skip", what, [missed.op, op]);
+        this.#add("skip", what, [missed.op, ...proof]);
       }
       lowestExpected = offset + 1;
     }
@@ -382,9 +423,10 @@ const createDetails = (
 });
 
 /**
- * Jepsen restarts a client with the operation `crash`. It is no request, and never gets an answer.
+ * Jepsen restarts a client with the operation `crash`. It is no request, and as a rule gets no
+ * answer. If it does, it stays, because it shows where the process forgot its positions.
  */
 export const withoutClientCrashes = (history: History): History =>
   columnsOf(history).names.includes("crash")
-    ? withChanges(history, ({ f }) => (f === "crash" ? null : {}))
+    ? withChanges(history, ({ f, type }) => (f === "crash" && type !== "ok" ? null : {}))
     : history;

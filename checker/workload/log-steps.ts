@@ -11,6 +11,7 @@ import { addTo, countBelow } from "../base/lists.js";
 import { formatShort } from "../counterexample/counterexample.js";
 import { Interner } from "../history/canonical.js";
 import { copyOperation, type History, type Operation } from "../history/operation.js";
+import { columnsOf, type OperationColumns } from "../history/operation-columns.js";
 import { sortNumbers } from "../quantile.js";
 
 /** The part of a poll or replay that concerns one log. */
@@ -18,6 +19,8 @@ export interface Poll {
   readonly op: Operation;
   readonly key: string;
   readonly from: number;
+  /** The earlier poll or the seek from which `from` was inferred, if any. */
+  readonly after?: Operation;
   readonly committed: number | null;
   readonly messages: readonly (readonly [offset: number, message: Json])[];
 }
@@ -44,17 +47,26 @@ export function lacksPolledMessages(op: Operation): boolean {
   );
 }
 
-export function listLogSteps({ operations }: History): LogSteps {
-  const reader = new StepReader(operations.some(({ f }) => f === "subscribe"));
-  for (const op of operations) reader.take(op);
+export function listLogSteps(history: History): LogSteps {
+  const reader = new StepReader(columnsOf(history));
+  for (const op of history.operations) reader.take(op);
   return { sends: reader.sends, polls: reader.listPolls(), problem: reader.problem };
 }
 
+/** The offset at which the next poll of a log continues, and the operation that has set it. */
+interface Position {
+  readonly offset: number;
+  readonly op: Operation;
+}
+
 /**
- * Jepsen does not record the offset at which a poll began, so it is inferred. A client that has
- * assigned itself its logs continues after its previous poll. After `assign` or a failure it may
- * begin anywhere. So may a subscriber in every poll, because its group can move a log to another
- * client and back at any time. But nobody may skip a message that no client has polled.
+ * Jepsen does not record the offset at which a poll began, so it is inferred as in Jepsen's checker.
+ * A client that has assigned itself its logs continues after its previous successful poll. An
+ * `assign` keeps the positions in the logs that stay, unless it seeks to their beginning.
+ *
+ * In a log that is new to it, a client may begin anywhere. So may a subscriber in every poll,
+ * because its group can move a log to another client and back at any time. But nobody may skip a
+ * message that no client has polled.
  */
 class StepReader {
   readonly sends: Operation[] = [];
@@ -70,11 +82,13 @@ class StepReader {
   readonly #sent: Interner[] = [];
   /** The processes whose latest choice of logs was a successful `assign`. */
   readonly #assigned = new Set<number>();
-  /** By process and log, the offset at which the next poll continues. */
-  readonly #positions = new Map<number, Map<string, number>>();
+  /** By process and log. */
+  readonly #positions = new Map<number, Map<string, Position>>();
+  readonly #seeks: OperationColumns["seeks"];
 
-  constructor(hasGroups: boolean) {
-    this.#hasGroups = hasGroups;
+  constructor({ names, seeks }: OperationColumns) {
+    this.#hasGroups = names.includes("subscribe");
+    this.#seeks = seeks;
   }
 
   take(op: Operation): void {
@@ -84,10 +98,25 @@ class StepReader {
     else if (f === "send" || f === "txn") this.#refuse(op, op.value, "a list of sends and polls");
     else if ((f === "poll" || f === "replay") && type === "ok") this.#takeWholePoll(op);
 
-    if (f === "assign" && type === "ok") this.#assigned.add(process);
+    if (type === "fail") return;
+    if (f === "assign" && type === "ok") this.#assign(op);
     if (f === "subscribe") this.#assigned.delete(process);
-    const hasPolled = type === "ok" && (f === "poll" || f === "txn");
-    if (f !== "send" && !hasPolled) this.#positions.delete(process);
+    const hasLostPositions =
+      f === "subscribe" || f === "crash" || (type === "info" && f !== "send");
+    if (hasLostPositions) this.#positions.delete(process);
+  }
+
+  #assign(op: Operation): void {
+    const before = this.#positions.get(op.process);
+    const positions = new Map<string, Position>();
+    this.#positions.set(op.process, positions);
+    this.#assigned.add(op.process);
+    if (this.#seeks === null) return;
+
+    for (const key of toList(op.value).map(nameLog)) {
+      const position = this.#seeks.has(op.invoked) ? { offset: 0, op } : before?.get(key);
+      if (position !== undefined) positions.set(key, position);
+    }
   }
 
   listPolls(): readonly Poll[] {
@@ -144,7 +173,8 @@ class StepReader {
   #takeSend(op: Operation, step: readonly Json[], answer: readonly Json[]): void {
     const { 1: log = null, 2: message = null } = step;
     const offset = toList(answer[2])[0] ?? null;
-    if (op.type === "ok" && !sameJson(answer, ["send", log, [offset, message]])) {
+    const hasOffset = sameJson(answer, ["send", log, [offset, message]]);
+    if (op.type === "ok" && !hasOffset) {
       return this.#refuse(op, answer, `the offset of ${formatShort(["send", log, message])}`);
     }
 
@@ -153,8 +183,8 @@ class StepReader {
     const isRepeated = sent.values.length > sent.intern(message);
     if (isRepeated) this.#refuse(op, message, "a message that is new to its log");
 
-    const key = typeof log === "string" ? log : JSON.stringify(log);
-    this.#addSend(copyOperation(op, { f: "send", key, value: message, result: offset }));
+    const result = hasOffset ? offset : null;
+    this.#addSend(copyOperation(op, { f: "send", key: nameLog(log), value: message, result }));
   }
 
   #addSend(send: Operation): void {
@@ -176,7 +206,7 @@ class StepReader {
       this.problem ??= { op, why };
     }
 
-    const positions = this.#positions.get(op.process) ?? new Map<string, number>();
+    const positions = this.#positions.get(op.process) ?? new Map<string, Position>();
     if (!this.#hasGroups || this.#assigned.has(op.process)) {
       this.#positions.set(op.process, positions);
     }
@@ -185,10 +215,11 @@ class StepReader {
       const messages = this.#listMessages(op, byLog[key]!);
       if (messages.length === 0) continue;
 
-      const from = positions.get(key);
-      if (from === undefined) this.#unplaced.push(this.#polls.length);
-      this.#polls.push({ op, key, from: from ?? 0, committed: null, messages });
-      positions.set(key, messages.at(-1)![0] + 1);
+      const position = positions.get(key);
+      if (position === undefined) this.#unplaced.push(this.#polls.length);
+      const from = position?.offset ?? 0;
+      this.#polls.push({ op, key, from, after: position?.op, committed: null, messages });
+      positions.set(key, { offset: messages.at(-1)![0] + 1, op });
     }
   }
 
@@ -237,6 +268,8 @@ class Predecessors {
     return Number.isFinite(highest) ? highest : undefined;
   }
 }
+
+const nameLog = (log: Json): string => (typeof log === "string" ? log : JSON.stringify(log));
 
 const isNameOrNull = (part: Json, position: number): boolean => position === 0 || part === null;
 

@@ -49,7 +49,7 @@ test.each<[workload: string, before: readonly string[], valid: string, invalid: 
   ["kafka, with offsets", [send(7, 0), poll("[0 7]")], send(8, 1), send(8, 0)],
   ["kafka, with a skip", [...sends, poll("[0 7]")], poll("[1 8]"), poll("[2 9]")],
   ["kafka, with a repetition", [...sends, poll("[0 7]")], poll("[1 8] [2 9]"), poll("[0 7]")],
-  ["kafka, with a new assignment", [...sends, poll("[0 7]"), assign], poll("[0 7]"), poll("[2 9]")],
+  ["kafka, with a new assignment", [...sends, poll("[0 7]"), assign], poll("[1 8]"), poll("[2 9]")],
   [
     "a queue",
     ["0 enqueue 1", "0 enqueue 2", "1 dequeue nil -> 1"],

@@ -215,7 +215,7 @@ function createLogService(bug: LogBug | null): Service {
 }
 
 longTest.each([
-  [null, /^valid: all readers saw the \d+ messages/],
+  [null, /^valid: the polls returned \d+ messages .*, among them all that were acknowledged/],
   ["drops a message", /^invalid: Messages were lost, repeated or reordered\. .*\d+ lost/],
   [
     "stores a message twice",

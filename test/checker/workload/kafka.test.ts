@@ -58,7 +58,7 @@ test("a log with gaps is valid if all readers see the same order", () => {
   );
   expect(verdict.status).toBe("valid");
   expect(verdict.because).toMatchInlineSnapshot(
-    `"all readers saw the 2 messages of 1 log in the same order"`,
+    `"the polls returned 2 messages of 1 log in the same order, among them all that were acknowledged"`,
   );
 });
 
