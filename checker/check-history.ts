@@ -38,6 +38,7 @@ import {
   judgeHistory,
   type RunVerdict,
 } from "./judge.js";
+import { assumeMissingOperations } from "./missing-events.js";
 import type { ModelName } from "./model/models.js";
 import { checkCompletion } from "./run/completion.js";
 import { describeFailures } from "./run/failures.js";
@@ -236,6 +237,7 @@ export function checkHistory(given: GivenHistory, asked: CheckOptions = {}): Che
     judged = leaveOpen(asRead, ofRealTime.because, ofRealTime);
   } else if (asRead.verdict.status === "invalid") {
     const assumptions = [
+      assumeMissingOperations(read, workload),
       assumeSeparateClients(read, expectation),
       ...listAssumptions(read, options, { ...asRead, workload }),
     ];

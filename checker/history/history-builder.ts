@@ -66,14 +66,20 @@ const NO_SLOT = -1;
 /** The result of `#nameOf` for a record whose `f` is invalid. */
 const INVALID_NAME = -1;
 
+/** The first event after some that are missing, and its line. */
+export interface Gap {
+  readonly event: number;
+  readonly line: number;
+}
+
 /** Unusual properties of the input that were accepted. */
 export interface Irregularities {
   /** Number of events that are missing according to the indexes. */
   readonly missing: number;
   /** The line after the first gap in the indexes. */
   readonly missingAt: number;
-  /** The index of the first event; 0 if the events have no indexes. */
-  readonly firstIndex: number;
+  /** Where the first events are missing, also before the first line. Undefined if none is. */
+  readonly gap: Gap | undefined;
   /** How often time went backwards. */
   readonly backwards: number;
   /** The largest step backwards, in the unit of the file. */
@@ -178,6 +184,7 @@ export class HistoryBuilder {
   // The counters for `Irregularities`, which describes them.
   #missing = 0;
   #missingAt = 0;
+  #missingFrom = 0;
   #backwards = 0;
   #backwardsBy = 0;
   #resumed = 0;
@@ -371,6 +378,7 @@ export class HistoryBuilder {
       }
     }
 
+    const gap = this.#findGap(leftOut);
     this.#missing = Math.max(0, this.#missing - leftOut);
     if (this.#missing > 0 && !this.isBroken) this.#checkMissing();
     if (this.#transactions.count > 0) this.#checkNonTransactions();
@@ -378,7 +386,7 @@ export class HistoryBuilder {
     return {
       missing: this.#missing,
       missingAt: this.#missingAt,
-      firstIndex: this.#firstIndex,
+      gap,
       backwards: this.#backwards,
       backwardsBy: this.#backwardsBy,
       backwardsNs: this.#timeScale === 0 ? null : this.#backwardsBy * this.#timeScale,
@@ -390,6 +398,14 @@ export class HistoryBuilder {
       unnamed: this.#hasProcess === false,
       skipped: this.#skipped,
     };
+  }
+
+  #findGap(leftOut: number): Gap | undefined {
+    // Some tools count from 1.
+    const beforeFirst = Math.max(0, this.#firstIndex - 1);
+    if (beforeFirst + this.#missing <= leftOut) return undefined;
+    const event = beforeFirst > 0 ? 0 : this.#missingFrom;
+    return { event, line: this.table.lines.buffer[event]! };
   }
 
   /**
@@ -547,7 +563,10 @@ export class HistoryBuilder {
       return;
     }
 
-    if (this.#missing === 0) this.#missingAt = record.line;
+    if (this.#missing === 0) {
+      this.#missingAt = record.line;
+      this.#missingFrom = this.#events - 1;
+    }
     this.#missing += index - this.#nextIndex;
     this.#nextIndex = index + 1;
   }

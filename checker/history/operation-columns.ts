@@ -73,6 +73,8 @@ export interface OperationColumns {
    * format of the file cannot say that.
    */
   readonly seeks: ReadonlySet<number> | null;
+  /** Set in a reading that assumes further operations from this event on (`missing-events.ts`). */
+  readonly missingFrom?: number;
   /** Returns a row as an object. */
   operation(row: number): Operation;
   /** The line of each event. Empty if the history was not read from a file. */
@@ -134,8 +136,11 @@ export function withChanges(
 
 /** The same history with other operations, which are in the order of their invocations. */
 export function withOperations(history: History, operations: readonly Operation[]): History {
-  const { initial, finalReads, seeks, lines } = columnsOf(history);
-  return historyOf({ ...columnsFrom(operations), initial, finalReads, seeks, lines }, history);
+  const { initial, finalReads, seeks, missingFrom, lines } = columnsOf(history);
+  return historyOf(
+    { ...columnsFrom(operations), initial, finalReads, seeks, missingFrom, lines },
+    history,
+  );
 }
 
 /** The same history, with an unknown outcome for the operations in `rows`. */

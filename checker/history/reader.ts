@@ -16,7 +16,7 @@ import { CallTable } from "./calls.js";
 import { assignUnknownValues } from "./chosen-values.js";
 import { findRepeatedValues } from "./distinct-values.js";
 import { readErrorsAsAnswers } from "./error-answers.js";
-import { HistoryBuilder, type Irregularities } from "./history-builder.js";
+import { type Gap, HistoryBuilder, type Irregularities } from "./history-builder.js";
 import { eachLine, type FormatReader, type Input } from "./input.js";
 import { type JepsenTest, unwrapEchoes } from "./jepsen.js";
 import { isLogMessage, LOGGED, LogFormat } from "./log-format.js";
@@ -114,6 +114,8 @@ export interface ForeignFile {
   readonly lacksTimeUnit: boolean;
   /** Whether no operation names its client, so that the history has no sessions of the test. */
   readonly lacksClients?: boolean;
+  /** Where the indexes first show that events are missing. Absent if they never do. */
+  readonly gap?: Gap;
 }
 
 /** The history, or why the input is none. Reading never throws for invalid input. */
@@ -369,6 +371,7 @@ export class HistoryReader {
       hasDeletes: micro.hasDeletes,
       lacksTimeUnit: irregularities.lacksTimeUnit,
       lacksClients: records.hasCalls === true ? !calls.hasClients : !operations.hasClients,
+      gap: irregularities.gap,
       hasEchoes: operations.hasEchoes && !operations.isJepsen,
     };
     return {

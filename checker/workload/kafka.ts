@@ -89,7 +89,8 @@ export const checkKafka = (history: History): CheckResult<KafkaDetails> => {
   // the replays of the last one are final.
   const readBackFrom =
     history.run?.findLast(({ f }) => f === "read-back" || f === "final")?.index ?? -1;
-  const context = { readBackFrom, committed: findCommitted(steps) };
+  const { missingFrom = Infinity } = columnsOf(history);
+  const context = { readBackFrom, missingFrom, committed: findCommitted(steps) };
   const checks = Array.from(logs, ([key, log]) => new LogCheck(key, log, context));
   const errors = [...checks.flatMap((check) => check.run()), ...findEarlyReads(steps)];
   const details = createDetails(sends, polls, checks, errors);
@@ -208,6 +209,8 @@ const format = (message: Json): string => JSON.stringify(message);
 interface Context {
   /** Only the replays after this event show what is kept. */
   readonly readBackFrom: number;
+  /** From this event on, the history may lack sends, polls and seeks. */
+  readonly missingFrom: number;
   /** See `findCommitted`. */
   readonly committed: ReadonlyMap<number, Operation>;
 }
@@ -300,6 +303,7 @@ class LogCheck {
   #observe(op: Operation, offset: number, message: Json): MessageRecord {
     const record = this.#recordOf(message);
     const { send } = record;
+    if (send === undefined && completionOf(op) >= this.#context.missingFrom) return record;
     if (send === undefined || send.type === "fail" || send.invoked > completionOf(op)) {
       const why =
         send?.type === "fail" ? "although its send had failed" : "which was not sent before";
@@ -341,7 +345,11 @@ class LogCheck {
   #checkPoll({ op, from, after, messages }: Poll, offsets: Float64Array): void {
     const node = op.node ?? "a node";
     const proof = after === undefined ? [op] : [after, op];
-    let lowestExpected = from;
+
+    // A missing operation may have moved the client, or polled what nobody else has.
+    const lastEvent = after === undefined ? Number.MAX_VALUE : completionOf(op);
+    const mayBeginAnywhere = lastEvent >= this.#context.missingFrom;
+    let lowestExpected = mayBeginAnywhere ? (messages[0]?.[0] ?? from) : from;
     for (const { 0: offset } of messages) {
       if (offset < lowestExpected) {
         const before =
@@ -370,7 +378,8 @@ class LogCheck {
    */
   #checkCommitted(offsets: Float64Array): void {
     const { polls } = this.#log;
-    if (polls.every(({ committed }) => committed === null)) return;
+    const mayLackCommits = Number.isFinite(this.#context.missingFrom);
+    if (mayLackCommits || polls.every(({ committed }) => committed === null)) return;
 
     const byInvocation = polls
       .filter(({ op }) => op.f === "poll")
