@@ -27,7 +27,7 @@ import {
   unsupportedHistory,
   type WorkloadFinding,
 } from "./evidence.js";
-import { listLogSteps, type Poll } from "./log-steps.js";
+import { type Log, listLogSteps, type Poll } from "./log-steps.js";
 import { findCommitted, findEarlyReads } from "./log-transactions.js";
 
 type KafkaErrorKind =
@@ -82,18 +82,28 @@ export interface KafkaDetails extends FindingDetails {
 export const checkKafka = (history: History): CheckResult<KafkaDetails> => {
   const checker = "kafka";
   const steps = listLogSteps(history);
-  const { sends, polls, problem } = steps;
-  const logs = groupByKey(sends, polls);
+  const { sends, problem } = steps;
 
   // A run replays the logs after each trial. A message may be lost after such a read-back, so only
   // the replays of the last one are final.
   const readBackFrom =
     history.run?.findLast(({ f }) => f === "read-back" || f === "final")?.index ?? -1;
   const { missingFrom = Infinity } = columnsOf(history);
-  const context = { readBackFrom, missingFrom, committed: findCommitted(steps) };
-  const checks = Array.from(logs, ([key, log]) => new LogCheck(key, log, context));
-  const errors = [...checks.flatMap((check) => check.run()), ...findEarlyReads(steps)];
-  const details = createDetails(sends, polls, checks, errors);
+  const context = {
+    events: history.events,
+    readBackFrom,
+    missingFrom,
+    committed: findCommitted(steps),
+  };
+  const found = checkLogs(steps.listLogs(), context);
+  const { unseen } = found;
+  const errors = [...found.errors, ...findEarlyReads(history, steps)];
+  const details: KafkaDetails = {
+    sends: countOutcomes(sends),
+    polls: found.polls,
+    read: found.read,
+    ...summarizeFindings(errors),
+  };
 
   if (problem !== null) {
     return unsupportedHistory(checker, locate(history, problem.op), problem.why, details);
@@ -102,7 +112,6 @@ export const checkKafka = (history: History): CheckResult<KafkaDetails> => {
   const invoked = errors
     .filter(({ kind }) => kind === "lost")
     .map(({ proof }) => proof[0]!.invoked);
-  const unseen = checks.flatMap((check) => check.listUnseen());
   const isMeasured = invoked.length > 0 || unseen.length === 0;
   const lostWrites = isMeasured ? { count: invoked.length, possibly: 0, invoked } : undefined;
   const [first] = errors;
@@ -121,14 +130,14 @@ export const checkKafka = (history: History): CheckResult<KafkaDetails> => {
   if (details.read === 0) return unknownVerdict(checker, "no message was read", details);
 
   const unread = `${formatCount(unseen.length, "acknowledged message")} went unread`;
-  const end = unseen.length === 0 ? undefined : findLastPollAtEnd(history, polls);
+  const end = unseen.length === 0 ? undefined : findLastPollAtEnd(history, found.hasMessages);
   const overdue = end && unseen.find((send) => completionOf(send) < end.invoked);
   if (end !== undefined && overdue !== undefined) {
     const because = `${unread}, such as ${format(overdue.value)} in log ${overdue.key} (${locate(history, overdue)}), although a later poll (${locate(history, end)}) was empty or final. That may be a loss or a delay: poll until every message has arrived`;
     return unknownVerdict(checker, because, details);
   }
 
-  const returned = `the polls returned ${formatCount(details.read, "message")} of ${formatCount(logs.size, "log")} in the same order`;
+  const returned = `the polls returned ${formatCount(details.read, "message")} of ${formatCount(found.logs, "log")} in the same order`;
   const because =
     unseen.length === 0
       ? `${returned}, among them all that were acknowledged`
@@ -156,35 +165,39 @@ function listUntested(history: History, sends: readonly Operation[]): readonly U
 }
 
 /** The last successful poll that returned no message, or that is marked as final. */
-function findLastPollAtEnd(history: History, polls: readonly Poll[]): Operation | undefined {
+function findLastPollAtEnd(history: History, hasMessages: Uint8Array): Operation | undefined {
   const { finalReads } = columnsOf(history);
-  const withMessages = new Set(
-    polls.filter(({ messages }) => messages.length > 0).map(({ op }) => op),
-  );
   return history.operations.findLast(
-    (op) =>
-      op.f === "poll" && op.type === "ok" && (!withMessages.has(op) || finalReads.has(op.invoked)),
+    ({ f, type, invoked }) =>
+      f === "poll" && type === "ok" && (hasMessages[invoked] !== 1 || finalReads.has(invoked)),
   );
 }
 
-interface Log {
-  readonly sends: Operation[];
-  readonly polls: Poll[];
+/** What the checks of all logs have found. */
+interface CheckedLogs {
+  logs: number;
+  polls: number;
+  read: number;
+  readonly errors: WorkloadFinding[];
+  readonly unseen: Operation[];
+  /** For each event, 1 if it invoked a poll that returned a message. */
+  readonly hasMessages: Uint8Array;
 }
 
-const groupByKey = (
-  sends: readonly Operation[],
-  polls: readonly Poll[],
-): ReadonlyMap<string, Log> => {
-  const logs = new Map<string, Log>();
-  const logOf = (key: string): Log => {
-    if (!logs.has(key)) logs.set(key, { sends: [], polls: [] });
-    return logs.get(key)!;
-  };
-  for (const send of sends) logOf(send.key ?? "").sends.push(send);
-  for (const poll of polls) logOf(poll.key).polls.push(poll);
-  return logs;
-};
+function checkLogs(logs: Iterable<Log>, context: Context): CheckedLogs {
+  const hasMessages = new Uint8Array(context.events);
+  const found: CheckedLogs = { logs: 0, polls: 0, read: 0, errors: [], unseen: [], hasMessages };
+  for (const log of logs) {
+    const check = new LogCheck(log, context);
+    for (const error of check.run()) found.errors.push(error);
+    for (const send of check.listUnseen()) found.unseen.push(send);
+    for (const { op, messages } of log.polls) if (messages.length > 0) hasMessages[op.invoked] = 1;
+    found.logs++;
+    found.polls += log.polls.length;
+    found.read += check.countRead();
+  }
+  return found;
+}
 
 /** A message with its offset, as returned by a send or a poll. */
 interface Observation {
@@ -207,6 +220,8 @@ const format = (message: Json): string => JSON.stringify(message);
 
 /** What the check of one log needs to know about the whole history. */
 interface Context {
+  /** The number of its events. */
+  readonly events: number;
   /** Only the replays after this event show what is kept. */
   readonly readBackFrom: number;
   /** From this event on, the history may lack sends, polls and seeks. */
@@ -217,7 +232,6 @@ interface Context {
 
 /** Finds the errors of one log. */
 class LogCheck {
-  readonly #key: string;
   readonly #log: Log;
   readonly #context: Context;
   /** The sends that are known to have happened, and those of them whose offset is known too. */
@@ -231,9 +245,8 @@ class LogCheck {
   readonly #byOffset = new Map<number, Observation>();
   readonly #errors = new Map<string, WorkloadFinding>();
 
-  constructor(key: string, log: Log, context: Context) {
+  constructor(log: Log, context: Context) {
     const { readBackFrom, committed } = context;
-    this.#key = key;
     this.#log = log;
     this.#context = context;
     this.#due = log.sends.filter(({ type, invoked }) => type === "ok" || committed.has(invoked));
@@ -271,7 +284,7 @@ class LogCheck {
 
   /** Several readers can find the same error, so it is identified by its text. */
   #add(kind: KafkaErrorKind, what: string, proof: readonly Operation[]): void {
-    const because = `log ${this.#key}: ${what}`;
+    const because = `log ${this.#log.key}: ${what}`;
     if (this.#errors.has(because)) return;
 
     const commits = proof.flatMap(({ invoked }) => this.#context.committed.get(invoked) ?? []);
@@ -418,18 +431,6 @@ class LogCheck {
     }
   }
 }
-
-const createDetails = (
-  sends: readonly Operation[],
-  polls: readonly Poll[],
-  checks: readonly LogCheck[],
-  errors: readonly WorkloadFinding[],
-): KafkaDetails => ({
-  sends: countOutcomes(sends),
-  polls: polls.length,
-  read: sumBy(checks, (check) => check.countRead()),
-  ...summarizeFindings(errors),
-});
 
 /**
  * Jepsen restarts a client with the operation `crash`. It is no request, and as a rule gets no

@@ -10,8 +10,12 @@ import { isArray, isObject, type Json, sameJson } from "../base/json.js";
 import { addTo, countBelow } from "../base/lists.js";
 import { formatShort } from "../counterexample/counterexample.js";
 import { Interner } from "../history/canonical.js";
+import { CodeNumbers } from "../history/elements.js";
+import { Ints } from "../history/growable.js";
+import { groupRows } from "../history/int-columns.js";
 import { copyOperation, type History, type Operation } from "../history/operation.js";
 import { columnsOf, type OperationColumns } from "../history/operation-columns.js";
+import { NULL } from "../history/values.js";
 import { sortNumbers } from "../quantile.js";
 
 /** The part of a poll or replay that concerns one log. */
@@ -25,10 +29,18 @@ export interface Poll {
   readonly messages: readonly (readonly [offset: number, message: Json])[];
 }
 
+/** The sends and polls of one log, in the order of their invocations. */
+export interface Log {
+  readonly key: string;
+  readonly sends: readonly Operation[];
+  readonly polls: readonly Poll[];
+}
+
 export interface LogSteps {
   /** Each has its log as the key, its message as the value, and its offset as the result. */
   readonly sends: readonly Operation[];
-  readonly polls: readonly Poll[];
+  /** Builds one log at a time. Every reader polls every log, so all polls would take much memory. */
+  listLogs(): Iterable<Log>;
   /** The first operation of which some part could not be read, or null. */
   readonly problem: { readonly op: Operation; readonly why: string } | null;
 }
@@ -48,16 +60,17 @@ export function lacksPolledMessages(op: Operation): boolean {
 }
 
 export function listLogSteps(history: History): LogSteps {
-  const reader = new StepReader(columnsOf(history));
-  for (const op of history.operations) reader.take(op);
-  return { sends: reader.sends, polls: reader.listPolls(), problem: reader.problem };
+  const reader = new StepReader(history);
+  for (const row of history.operations.keys()) reader.take(row);
+  return reader;
 }
 
-/** The offset at which the next poll of a log continues, and the operation that has set it. */
-interface Position {
-  readonly offset: number;
-  readonly op: Operation;
-}
+/**
+ * A *position* says where the next poll of a log continues. It is the number of the previous poll,
+ * `ANYWHERE`, or for a seek to the beginning `SEEK` minus the row of its operation.
+ */
+const ANYWHERE = -1;
+const SEEK = -2;
 
 /**
  * Jepsen does not record the offset at which a poll began, so it is inferred as in Jepsen's checker.
@@ -68,104 +81,161 @@ interface Position {
  * because its group can move a log to another client and back at any time. But nobody may skip a
  * message that no client has polled.
  */
-class StepReader {
+class StepReader implements LogSteps {
   readonly sends: Operation[] = [];
   problem: LogSteps["problem"] = null;
-  readonly #polls: Poll[] = [];
-  /** The places in `#polls` of those that may have begun anywhere. `listPolls` sets their `from`. */
-  readonly #unplaced: number[] = [];
+  readonly #operations: readonly Operation[];
+  readonly #columns: OperationColumns;
   /** Whether a client may be a subscriber unless it is known to have assigned itself its logs. */
   readonly #hasGroups: boolean;
-  /** Numbers the logs of the steps that send. */
+  /** Numbers the keys of the logs. */
   readonly #logs = new Interner();
-  /** The messages of those steps, by the number of their log. */
-  readonly #sent: Interner[] = [];
+  /** The same numbers by the codes of the keys. */
+  readonly #logsByCode = new CodeNumbers();
+  /** By the number of their log, in the order of the first sends. */
+  readonly #sendsByLog = new Map<number, Operation[]>();
+  /** The messages of the steps that send, by the number of their log. */
+  readonly #sent = new Map<number, Interner>();
   /** The processes whose latest choice of logs was a successful `assign`. */
   readonly #assigned = new Set<number>();
   /** By process and log. */
-  readonly #positions = new Map<number, Map<string, Position>>();
-  readonly #seeks: OperationColumns["seeks"];
+  readonly #positions = new Map<number, Map<number, number>>();
 
-  constructor({ names, seeks }: OperationColumns) {
-    this.#hasGroups = names.includes("subscribe");
-    this.#seeks = seeks;
+  // For each poll of one log: the row of its operation, its log, its position and its messages.
+  readonly #pollRow = new Ints();
+  readonly #pollLog = new Ints();
+  readonly #pollPosition = new Ints();
+  readonly #pollMessages: Poll["messages"][] = [];
+  /** The offsets of those polls that have recorded them, by their numbers. */
+  readonly #recorded = new Map<number, Pick<Poll, "from" | "committed">>();
+
+  constructor(history: History) {
+    this.#operations = history.operations;
+    this.#columns = columnsOf(history);
+    this.#hasGroups = this.#columns.names.includes("subscribe");
   }
 
-  take(op: Operation): void {
+  take(row: number): void {
+    const op = this.#operations[row]!;
     const { f, type, process } = op;
-    if (hasLogSteps(op)) this.#takeSteps(op);
+    if (hasLogSteps(op)) this.#takeSteps(op, row);
     else if (f === "send" && op.key !== null) this.#addSend(op);
     else if (f === "send" || f === "txn") this.#refuse(op, op.value, "a list of sends and polls");
-    else if ((f === "poll" || f === "replay") && type === "ok") this.#takeWholePoll(op);
+    else if ((f === "poll" || f === "replay") && type === "ok") this.#takeWholePoll(op, row);
 
     if (type === "fail") return;
-    if (f === "assign" && type === "ok") this.#assign(op);
+    if (f === "assign" && type === "ok") this.#assign(op, row);
     if (f === "subscribe") this.#assigned.delete(process);
     const hasLostPositions =
       f === "subscribe" || f === "crash" || (type === "info" && f !== "send");
     if (hasLostPositions) this.#positions.delete(process);
   }
 
-  #assign(op: Operation): void {
+  *listLogs(): Generator<Log, void> {
+    const keys = this.#logs.values;
+    const { start, rows } = groupRows(this.#pollLog.view(), keys.length);
+    for (const log of new Set([...this.#sendsByLog.keys(), ...keys.keys()])) {
+      const key = String(keys[log]);
+      const sends = this.#sendsByLog.get(log) ?? [];
+      const polls = this.#createPolls(key, rows.subarray(start[log], start[log + 1]));
+      if (sends.length > 0 || polls.length > 0) yield { key, sends, polls };
+    }
+  }
+
+  #createPolls(key: string, numbers: Int32Array): readonly Poll[] {
+    const findOperation = (poll: number): Operation =>
+      this.#operations[this.#pollRow.buffer[poll]!]!;
+    let polled: Float64Array | undefined;
+
+    // A poll that may begin anywhere must not begin later than after the highest offset before it.
+    const findLatestStart = (first: number): number => {
+      polled ??= this.#listPolledOffsets(numbers);
+      const previous = polled[countBelow(polled, first) - 1];
+      return previous === undefined ? Math.min(first, 0) : previous + 1;
+    };
+
+    const polls: Poll[] = [];
+    for (const poll of numbers) {
+      const messages = this.#pollMessages[poll]!;
+      const position = this.#pollPosition.buffer[poll]!;
+      const recorded = this.#recorded.get(poll);
+      let from = 0;
+      let after: Operation | undefined;
+      if (position >= 0) {
+        from = this.#pollMessages[position]!.at(-1)![0] + 1;
+        after = findOperation(position);
+      } else if (position === ANYWHERE) from = recorded?.from ?? findLatestStart(messages[0]![0]);
+      else after = this.#operations[SEEK - position];
+
+      const committed = recorded?.committed ?? null;
+      polls.push({ op: findOperation(poll), key, from, after, committed, messages });
+    }
+    return polls;
+  }
+
+  #listPolledOffsets(polls: Int32Array): Float64Array {
+    const offsets = new Set<number>();
+    for (const poll of polls) for (const pair of this.#pollMessages[poll]!) offsets.add(pair[0]);
+    return sortNumbers(offsets);
+  }
+
+  #assign(op: Operation, row: number): void {
+    const { seeks } = this.#columns;
     const before = this.#positions.get(op.process);
-    const positions = new Map<string, Position>();
+    const positions = new Map<number, number>();
     this.#positions.set(op.process, positions);
     this.#assigned.add(op.process);
-    if (this.#seeks === null) return;
+    if (seeks === null) return;
 
-    for (const key of toList(op.value).map(nameLog)) {
-      const position = this.#seeks.has(op.invoked) ? { offset: 0, op } : before?.get(key);
-      if (position !== undefined) positions.set(key, position);
+    for (const name of toList(op.value)) {
+      const log = this.#logs.intern(nameLog(name));
+      positions.set(log, seeks.has(op.invoked) ? SEEK - row : (before?.get(log) ?? ANYWHERE));
     }
   }
 
-  listPolls(): readonly Poll[] {
-    const starts = new Map<string, number[]>();
-    for (const i of this.#unplaced) {
-      const { key, messages } = this.#polls[i]!;
-      addTo(starts, key, messages[0]![0]);
-    }
-    const logs = new Map(Array.from(starts, ([key, offsets]) => [key, new Predecessors(offsets)]));
-    for (const { key, messages } of this.#polls) logs.get(key)?.add(messages);
-
-    for (const i of this.#unplaced) {
-      const poll = this.#polls[i]!;
-      const [first] = poll.messages[0]!;
-      const previous = logs.get(poll.key)!.of(first);
-      const from = previous === undefined ? Math.min(first, 0) : previous + 1;
-      this.#polls[i] = { ...poll, from };
-    }
-    return this.#polls;
+  /** Returns the number of the poll. */
+  #addPoll(row: number, log: number, position: number, messages: Poll["messages"]): number {
+    this.#pollRow.push(row);
+    this.#pollLog.push(log);
+    this.#pollPosition.push(position);
+    return this.#pollMessages.push(messages) - 1;
   }
 
-  #takeWholePoll(op: Operation): void {
-    for (const [key, part] of Object.entries(this.#toLogs(op, op.result))) {
+  #takeWholePoll(op: Operation, row: number): void {
+    for (const [name, code] of this.#listByLog(op, this.#columns.result[row]!)) {
+      const part = this.#columns.values.value(code);
       const { from, committed, messages = null } = isObject(part) ? part : {};
       if (typeof from !== "number") return this.#refuse(op, part, "from and messages");
 
-      this.#polls.push({
-        op,
-        key,
+      const poll = this.#addPoll(
+        row,
+        this.#findLog(name),
+        ANYWHERE,
+        this.#listMessages(op, messages),
+      );
+      this.#recorded.set(poll, {
         from,
         committed: typeof committed === "number" ? committed : null,
-        messages: this.#listMessages(op, messages),
       });
     }
   }
 
-  #takeSteps(op: Operation): void {
+  /** The answers stay codes, because objects whose members all have other names are slow to build. */
+  #takeSteps(op: Operation, row: number): void {
+    const { values, result } = this.#columns;
     const steps = toList(op.value);
-    const answers = toList(op.result);
-    const lacksAnswers = op.type === "ok" && answers.length < steps.length;
-    if (lacksAnswers || answers.length > steps.length) {
+    const answers = Math.max(0, values.lengthOf(result[row]!));
+    const lacksAnswers = op.type === "ok" && answers < steps.length;
+    if (lacksAnswers || answers > steps.length) {
       return this.#refuse(op, op.result, `an answer to each step of ${formatShort(op.value)}`);
     }
 
     for (let i = 0; i < steps.length; i++) {
       const step = toList(steps[i]);
-      const answer = toList(answers[i]);
-      if (step[0] === "send" && step.length === 3) this.#takeSend(op, step, answer);
-      else if (step[0] === "poll" && step.every(isNameOrNull)) this.#takePoll(op, answer);
+      const answer = i < answers ? values.member(result[row]!, i) : NULL;
+      if (step[0] === "send" && step.length === 3)
+        this.#takeSend(op, step, toList(values.value(answer)));
+      else if (step[0] === "poll" && step.every(isNameOrNull)) this.#takePoll(op, row, answer);
       else this.#refuse(op, steps[i]!, "[send key message] or [poll]");
     }
   }
@@ -179,12 +249,14 @@ class StepReader {
     }
 
     // A poll could not show which of two equal messages it returned.
-    const sent = (this.#sent[this.#logs.intern(log)] ??= new Interner());
+    const key = nameLog(log);
+    const sent = this.#sent.get(this.#logs.intern(key)) ?? new Interner();
+    this.#sent.set(this.#logs.intern(key), sent);
     const isRepeated = sent.values.length > sent.intern(message);
     if (isRepeated) this.#refuse(op, message, "a message that is new to its log");
 
     const result = hasOffset ? offset : null;
-    this.#addSend(copyOperation(op, { f: "send", key: nameLog(log), value: message, result }));
+    this.#addSend(copyOperation(op, { f: "send", key, value: message, result }));
   }
 
   #addSend(send: Operation): void {
@@ -193,40 +265,49 @@ class StepReader {
       this.problem ??= { op: send, why };
     }
     this.sends.push(send);
+    addTo(this.#sendsByLog, this.#logs.intern(send.key ?? ""), send);
   }
 
   /** An operation of unknown outcome may have received messages before it was given up. */
-  #takePoll(op: Operation, answer: readonly Json[]): void {
-    const { 0: name, 1: logs = null } = answer;
-    if (op.type === "fail" || (op.type === "info" && name !== "poll")) return;
-    if (name !== "poll" || answer.length > 2) return this.#refuse(op, answer, "[poll messages]");
-    if (op.type === "ok" && answer.length < 2) {
+  #takePoll(op: Operation, row: number, answer: number): void {
+    const { values } = this.#columns;
+    const length = values.lengthOf(answer);
+    const isPoll = length > 0 && values.value(values.member(answer, 0)) === "poll";
+    if (op.type === "fail" || (op.type === "info" && !isPoll)) return;
+    if (!isPoll || length > 2)
+      return this.#refuse(op, toList(values.value(answer)), "[poll messages]");
+    if (op.type === "ok" && length < 2) {
       const why =
         "this poll does not say what it returned. Maelstrom may leave that out of history.edn: check history.txt or jepsen.log";
       this.problem ??= { op, why };
     }
 
-    const positions = this.#positions.get(op.process) ?? new Map<string, Position>();
+    const positions = this.#positions.get(op.process) ?? new Map<number, number>();
     if (!this.#hasGroups || this.#assigned.has(op.process)) {
       this.#positions.set(op.process, positions);
     }
-    const byLog = this.#toLogs(op, logs);
-    for (const key of Object.keys(byLog)) {
-      const messages = this.#listMessages(op, byLog[key]!);
+    for (const entry of this.#listByLog(op, length < 2 ? NULL : values.member(answer, 1))) {
+      const messages = this.#listMessages(op, values.value(entry[1]));
       if (messages.length === 0) continue;
 
-      const position = positions.get(key);
-      if (position === undefined) this.#unplaced.push(this.#polls.length);
-      const from = position?.offset ?? 0;
-      this.#polls.push({ op, key, from, after: position?.op, committed: null, messages });
-      positions.set(key, { offset: messages.at(-1)![0] + 1, op });
+      const log = this.#findLog(entry[0]);
+      positions.set(log, this.#addPoll(row, log, positions.get(log) ?? ANYWHERE, messages));
     }
   }
 
-  #toLogs(op: Operation, logs: Json): { readonly [key: string]: Json } {
-    if (isObject(logs)) return logs;
-    if (logs !== null) this.#refuse(op, logs, "messages by log");
-    return {};
+  #findLog(code: number): number {
+    if (this.#logsByCode.get(code) === -1) {
+      this.#logsByCode.set(code, this.#logs.intern(this.#columns.values.text(code)));
+    }
+    return this.#logsByCode.get(code);
+  }
+
+  /** The codes of the keys in the answer of a poll, each with the code of its part. */
+  #listByLog(op: Operation, code: number): readonly (readonly [key: number, part: number])[] {
+    const { values } = this.#columns;
+    const entries = values.entriesOf(code);
+    if (entries === null && code !== NULL) this.#refuse(op, values.value(code), "messages by log");
+    return entries ?? [];
   }
 
   #listMessages(op: Operation, pairs: Json): Poll["messages"] {
@@ -237,35 +318,6 @@ class StepReader {
 
   #refuse(op: Operation, found: Json, expected: string): void {
     this.problem ??= { op, why: `${formatShort(found)} cannot be read (expected ${expected})` };
-  }
-}
-
-/**
- * Finds the highest polled offset below each of some offsets of a log. Every reader polls every
- * message, so it does not keep the others.
- */
-class Predecessors {
-  readonly #offsets: Float64Array;
-  /** For each of `#offsets`, the highest polled offset from the one before it on, and below it. */
-  readonly #highest: Float64Array;
-
-  /** Each of the offsets must be among the polled ones. */
-  constructor(offsets: readonly number[]) {
-    this.#offsets = sortNumbers(new Set(offsets));
-    this.#highest = this.#offsets.map(() => Number.NEGATIVE_INFINITY);
-  }
-
-  add(messages: Poll["messages"]): void {
-    for (const { 0: offset } of messages) {
-      const next = countBelow(this.#offsets, offset + 1);
-      if (next === this.#highest.length) continue;
-      this.#highest[next] = Math.max(this.#highest[next]!, offset);
-    }
-  }
-
-  of(offset: number): number | undefined {
-    const highest = this.#highest[countBelow(this.#offsets, offset)]!;
-    return Number.isFinite(highest) ? highest : undefined;
   }
 }
 

@@ -9,10 +9,9 @@ import { formatShort } from "../counterexample/counterexample.js";
 import { EdgeList, topological } from "../graph/digraph.js";
 import { shortCycle } from "../graph/short-cycle.js";
 import { canonical } from "../history/canonical.js";
-import type { Json } from "../history/event.js";
-import { clientOf, type Operation } from "../history/operation.js";
+import { clientOf, type History, type Operation } from "../history/operation.js";
 import type { WorkloadFinding } from "./evidence.js";
-import type { LogSteps, Poll } from "./log-steps.js";
+import type { LogSteps } from "./log-steps.js";
 
 /** A poll that returned the message of a send. Both have the invocation of their transaction. */
 interface Delivery {
@@ -20,42 +19,48 @@ interface Delivery {
   readonly poll: Operation;
 }
 
-function listDeliveries(sends: readonly Operation[], polls: readonly Poll[]): readonly Delivery[] {
-  if (sends.length === 0) return [];
+/** The deliveries of those sends that `isWanted` accepts. */
+function listDeliveries(
+  steps: LogSteps,
+  isWanted: (send: Operation) => boolean,
+): readonly Delivery[] {
+  if (!steps.sends.some(isWanted)) return [];
 
-  const name = (key: string | null, message: Json): string => canonical([key, message]);
-  const byMessage = new Map(sends.map((send) => [name(send.key, send.value), send]));
-  return polls.flatMap(({ op, key, messages }) =>
-    messages.flatMap(([, message]) => {
-      const send = byMessage.get(name(key, message));
-      return send === undefined ? [] : { send, poll: op };
-    }),
-  );
+  const deliveries: Delivery[] = [];
+  for (const { sends, polls } of steps.listLogs()) {
+    const byMessage = new Map(sends.filter(isWanted).map((send) => [canonical(send.value), send]));
+    for (const { op, messages } of byMessage.size === 0 ? [] : polls) {
+      const delivered = messages.flatMap(([, message]) => byMessage.get(canonical(message)) ?? []);
+      for (const send of delivered) deliveries.push({ send, poll: op });
+    }
+  }
+  return deliveries;
 }
 
 /**
  * The transactions of unknown outcome that have committed, because a poll returned one of their
  * several messages. Maps the invocation of each to that poll.
  */
-export function findCommitted({ sends, polls }: LogSteps): ReadonlyMap<number, Operation> {
-  const unknown = sends.filter(({ type }) => type === "info");
+export function findCommitted(steps: LogSteps): ReadonlyMap<number, Operation> {
+  const unknown = steps.sends.filter(({ type }) => type === "info");
   const sizes = countEach(unknown.map(({ invoked }) => invoked));
-  const inBatches = unknown.filter(({ invoked }) => sizes.get(invoked)! > 1);
+  const isInBatch = ({ invoked }: Operation): boolean => (sizes.get(invoked) ?? 0) > 1;
   return new Map(
-    listDeliveries(inBatches, polls)
+    listDeliveries(steps, isInBatch)
       .filter(({ poll }) => poll.type === "ok")
       .map(({ send, poll }) => [send.invoked, poll]),
   );
 }
 
 /** Finds transactions that read their own messages, or each other's in a cycle (Adya's G1c). */
-export function findEarlyReads({ sends, polls }: LogSteps): readonly WorkloadFinding[] {
-  const pollsOfTransactions = polls.filter(({ op }) => op.f === "txn");
-  const polling = new Map(pollsOfTransactions.map(({ op }) => [op.invoked, op]));
-  const deliveries = listDeliveries(
-    sends.filter(({ invoked, type }) => type !== "fail" && polling.has(invoked)),
-    pollsOfTransactions,
-  );
+export function findEarlyReads(
+  { operations }: History,
+  steps: LogSteps,
+): readonly WorkloadFinding[] {
+  const transactions = operations.filter(({ f, type }) => f === "txn" && type !== "fail");
+  const nodes = new Map(transactions.map(({ invoked }, node) => [invoked, node]));
+  const isTransaction = ({ invoked }: Operation): boolean => nodes.has(invoked);
+  const deliveries = listDeliveries(steps, isTransaction).filter(({ poll }) => isTransaction(poll));
 
   const findings = deliveries
     .filter(({ send, poll }) => send.invoked === poll.invoked)
@@ -65,8 +70,6 @@ export function findEarlyReads({ sends, polls }: LogSteps): readonly WorkloadFin
       proof: [poll],
     }));
 
-  const transactions = [...polling.values()];
-  const nodes = new Map(transactions.map(({ invoked }, node) => [invoked, node]));
   const edges = new EdgeList(deliveries.length);
   for (const { send, poll } of deliveries) {
     edges.add(nodes.get(send.invoked)!, nodes.get(poll.invoked)!);
