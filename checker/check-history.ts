@@ -298,7 +298,12 @@ function listAssumptions(
   const isObserved = options.initial?.kind === "observed";
   const isStartGiven =
     options.initial === undefined ? separateInit(read.history, options) !== null : !isObserved;
-  if (!isStartGiven && test.startsEmpty !== true) {
+  // The checkers of the other workloads take no initial values.
+  const hasStart =
+    workload === null ||
+    workload.name === "rw-register" ||
+    verdict.expectedChecks.includes("converges");
+  if (hasStart && !isStartGiven && test.startsEmpty !== true) {
     assumptions.push(assumeInitial(proofOf(verdict), isObserved));
   }
 

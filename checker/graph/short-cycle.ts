@@ -14,6 +14,37 @@ const STARTS_MAX = 32;
  * @throws RangeError if the graph has no cycle
  */
 export const shortCycle = (graph: Digraph): readonly number[] => {
+  const { componentOf, smallest } = findSmallestComponent(graph);
+  let best: readonly number[] | null = null;
+  let tried = 0;
+  for (let node = 0; node < graph.nodes && tried < STARTS_MAX; node++) {
+    if (componentOf[node] !== smallest) continue;
+    tried++;
+    const cycle = cycleThrough(graph, node, componentOf, graph.nodes);
+    if (best === null || cycle.length < best.length) best = cycle;
+  }
+  return best ?? [];
+};
+
+/**
+ * Like `shortCycle`, for a graph whose nodes from `counted` on only connect the others. They add
+ * nothing to the length of a cycle, form none by themselves, and are left out of the result.
+ */
+export function shortCycleAmong(graph: Digraph, counted: number): readonly number[] {
+  const { componentOf, smallest } = findSmallestComponent(graph);
+  const findThrough = (node: number): readonly number[] =>
+    cycleThrough(graph, node, componentOf, counted).filter((one) => one < counted);
+
+  // The first node may be far from what is wrong, but every cycle through it passes that place.
+  let best = findThrough(componentOf.indexOf(smallest));
+  for (const node of best.slice(1, STARTS_MAX)) {
+    const cycle = best.length > 2 ? findThrough(node) : best;
+    if (cycle.length < best.length) best = cycle;
+  }
+  return best;
+}
+
+function findSmallestComponent(graph: Digraph): { componentOf: Int32Array; smallest: number } {
   const { count, of: componentOf } = components(graph);
   const size = new Int32Array(count);
   for (const component of componentOf) size[component]!++;
@@ -24,29 +55,26 @@ export const shortCycle = (graph: Digraph): readonly number[] => {
     if (nodes > 1 && (smallest < 0 || nodes < size[smallest]!)) smallest = component;
   });
   if (smallest < 0) throw new RangeError("the graph has no cycle");
-
-  let best: readonly number[] | null = null;
-  let tried = 0;
-  for (let node = 0; node < graph.nodes && tried < STARTS_MAX; node++) {
-    if (componentOf[node] !== smallest) continue;
-    tried++;
-    const cycle = cycleThrough(graph, node, componentOf);
-    if (best === null || cycle.length < best.length) best = cycle;
-  }
-  return best ?? [];
-};
+  return { componentOf, smallest };
+}
 
 const UNVISITED = -1;
 
-/** Finds a shortest cycle through `origin` by a breadth-first search within its component. */
+/**
+ * Finds a shortest cycle through `origin` by a breadth-first search within its component. The nodes
+ * from `counted` on cost nothing, so they are visited before the queue goes on.
+ */
 const cycleThrough = (
   { start, to }: Digraph,
   origin: number,
   componentOf: Int32Array,
+  counted: number,
 ): readonly number[] => {
   const parent = new Int32Array(componentOf.length).fill(UNVISITED);
   const queue = [origin];
-  for (const node of queue) {
+  const free: number[] = [];
+  for (let head = 0; free.length > 0 || head < queue.length; ) {
+    const node = free.pop() ?? queue[head++]!;
     for (let edge = start[node]!; edge < start[node + 1]!; edge++) {
       const next = to[edge]!;
       if (next === origin) {
@@ -57,7 +85,7 @@ const cycleThrough = (
 
       if (componentOf[next] !== componentOf[origin] || parent[next] !== UNVISITED) continue;
       parent[next] = node;
-      queue.push(next);
+      (next < counted ? queue : free).push(next);
     }
   }
   throw new RangeError(`node ${origin} is not on a cycle`);

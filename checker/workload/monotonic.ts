@@ -4,13 +4,15 @@
  * key.
  */
 
-import { isObject } from "../base/json.js";
-import { addTo } from "../base/lists.js";
+import { isObject, sameJson } from "../base/json.js";
+import { countBelow } from "../base/lists.js";
 import { formatCount } from "../base/text.js";
 import { EdgeList, topological } from "../graph/digraph.js";
-import { shortCycle } from "../graph/short-cycle.js";
-import { canonical } from "../history/canonical.js";
+import { shortCycleAmong } from "../graph/short-cycle.js";
+import { canonical, Interner } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
+import { Ints } from "../history/growable.js";
+import { groupRows } from "../history/int-columns.js";
 import { clientOf, type History, type Operation } from "../history/operation.js";
 import { addGivenOrder } from "../isolation/given-order.js";
 import type { CheckResult } from "../verdict.js";
@@ -39,6 +41,37 @@ export interface MonotonicDetails {
    * the reason why it must.
    */
   readonly cycle: readonly { readonly completed: number; readonly because: string }[];
+}
+
+/** The ok transactions that read anything. Objects for their values would take gigabytes. */
+class Observations {
+  readonly operations: Operation[] = [];
+  readonly keys = new Interner();
+  // For each value that was seen: the number of its observation, that of its key, and its level.
+  readonly owner = new Ints();
+  readonly key = new Ints();
+  readonly level: number[] = [];
+  /** The number of observations that have at least two keys. */
+  wide = 0;
+
+  add(op: Operation, seen: ReadonlyMap<number, number>): void {
+    for (const [key, level] of seen) {
+      this.owner.push(this.operations.length);
+      this.key.push(key);
+      this.level.push(level);
+    }
+    this.operations.push(op);
+    if (seen.size > 1) this.wide++;
+  }
+
+  at(number: number): Observation {
+    const seen = new Map<string, number>();
+    const owners = this.owner.view();
+    for (let i = countBelow(owners, number); owners[i] === number; i++) {
+      seen.set(canonical(this.keys.values[this.key.buffer[i]!]!), this.level[i]!);
+    }
+    return { op: this.operations[number]!, seen };
+  }
 }
 
 /** The values that one ok transaction read. */
@@ -71,12 +104,12 @@ export const checkMonotonic = (
 
   const { observations } = read;
   const details: MonotonicDetails = {
-    keys: new Set(observations.flatMap(({ seen }) => [...seen.keys()])).size,
-    observations: observations.length,
-    wide: observations.filter(({ seen }) => seen.size > 1).length,
+    keys: observations.keys.values.length,
+    observations: observations.operations.length,
+    wide: observations.wide,
     cycle: [],
   };
-  if (observations.length < 2) {
+  if (details.observations < 2) {
     return unknownVerdict(checker, "fewer than two transactions read anything", details);
   }
 
@@ -103,21 +136,21 @@ export const checkMonotonic = (
     };
   }
 
-  const because = `${formatCount(observations.length, "observation")} of ${formatCount(details.keys, "key")} fit into one order in which no key decreases${realTime ? ", also in real time" : ""}`;
+  const because = `${formatCount(details.observations, "observation")} of ${formatCount(details.keys, "key")} fit into one order in which no key decreases${realTime ? ", also in real time" : ""}`;
   return { status: "valid", checker, because, witness: [], details };
 };
 
 type Read =
   | {
       readonly ok: true;
-      readonly observations: readonly Observation[];
+      readonly observations: Observations;
       /** The first transaction that read two values of a key without changing it. */
       readonly torn: { readonly op: Operation; readonly key: string } | null;
     }
   | { readonly ok: false; readonly op: Operation; readonly why: string };
 
 const parseObservations = (history: History): Read => {
-  const observations: Observation[] = [];
+  const observations = new Observations();
   let torn: { readonly op: Operation; readonly key: string } | null = null;
 
   for (const op of history.operations) {
@@ -143,23 +176,23 @@ const parseObservations = (history: History): Read => {
       return refuse(`returned ${JSON.stringify(op.result)}, expected micro-operations`);
     }
 
-    const seen = new Map<string, number>();
-    const added = new Set<string>();
-    for (const [f, name, value] of completed) {
-      const key = canonical(name);
-      if (f === "add") added.add(key);
+    const seen = new Map<number, number>();
+    for (const [at, [f, name, value]] of completed.entries()) {
       if (f !== "r") continue;
 
       const level = parseLevel(value);
       if (level === null) {
-        return refuse(`read ${JSON.stringify(value)} of key ${key}, expected a number`);
+        return refuse(`read ${JSON.stringify(value)} of key ${canonical(name)}, expected a number`);
       }
 
-      const hasChangedByItself = seen.has(key) && seen.get(key) !== level && !added.has(key);
-      if (hasChangedByItself) torn ??= { op, key };
+      const key = observations.keys.intern(name);
+      const hasChangedByItself =
+        (seen.get(key) ?? level) !== level &&
+        !completed.slice(0, at).some((step) => step[0] === "add" && sameJson(step[1], name));
+      if (hasChangedByItself) torn ??= { op, key: canonical(name) };
       seen.set(key, level);
     }
-    if (seen.size > 0) observations.push({ op, seen });
+    if (seen.size > 0) observations.add(op, seen);
   }
   return { ok: true, observations, torn };
 };
@@ -179,24 +212,19 @@ const parseLevel = (value: Json): number | null => {
  * for each completion, which precedes the next completion and all later invocations. So the number
  * of edges is linear in the size of the history.
  */
-const findCycle = (
-  observations: readonly Observation[],
-  realTime: boolean,
-): readonly Observation[] => {
-  const edges = new EdgeList(observations.length);
-  let nodes = observations.length;
-  const byKey = new Map<string, { readonly level: number; readonly node: number }[]>();
-  for (const [node, { seen }] of observations.entries()) {
-    for (const [key, level] of seen) {
-      addTo(byKey, key, { level, node });
-    }
+const findCycle = (observations: Observations, realTime: boolean): readonly Observation[] => {
+  const count = observations.operations.length;
+  const edges = new EdgeList(3 * (count + observations.level.length));
+  const { start, rows } = groupRows(observations.key.view(), observations.keys.values.length);
+  let nodes = count;
+  for (const key of observations.keys.values.keys()) {
+    nodes = addLevels(edges, nodes, observations, rows.subarray(start[key], start[key + 1]));
   }
-  for (const list of byKey.values()) nodes = addLevels(edges, nodes, list);
 
   const column = (read: (op: Operation) => number): Int32Array =>
-    Int32Array.from(observations, ({ op }) => read(op));
+    Int32Array.from(observations.operations, read);
   const times = {
-    txns: observations.length,
+    txns: count,
     process: column(({ process }) => process),
     begun: column(({ invoked }) => invoked),
     ended: column(completionOf),
@@ -208,10 +236,9 @@ const findCycle = (
     edges,
   );
 
-  const graph = edges.forwards(nodes + observations.length);
-  return topological(graph) === null
-    ? shortCycle(graph).flatMap((node) => observations[node] ?? [])
-    : [];
+  const graph = edges.forwards(nodes + count);
+  if (topological(graph) !== null) return [];
+  return shortCycleAmong(graph, count).map((node) => observations.at(node));
 };
 
 /** Compares without subtraction, because -Infinity - -Infinity is NaN. */
@@ -227,23 +254,25 @@ const ascending = (a: number, b: number): number => {
 const addLevels = (
   edges: EdgeList,
   first: number,
-  list: { readonly level: number; readonly node: number }[],
+  { owner, level: levels }: Observations,
+  values: Int32Array,
 ): number => {
   let nodes = first;
   let previousLevelNode: number | null = null;
   let level: number | null = null;
-  for (const observation of list.sort((a, b) => ascending(a.level, b.level))) {
-    if (observation.level !== level) {
+  // The values are almost in order, which the sort of plain arrays makes use of.
+  for (const value of Array.from(values).sort((a, b) => ascending(levels[a]!, levels[b]!))) {
+    if (levels[value] !== level) {
       // The node of the previous value, if any, precedes all observations of this one.
       previousLevelNode = level === null ? null : nodes - 1;
       if (previousLevelNode !== null) edges.add(previousLevelNode, nodes);
-      level = observation.level;
+      level = levels[value]!;
       nodes++;
     }
 
     const levelNode = nodes - 1;
-    if (previousLevelNode !== null) edges.add(previousLevelNode, observation.node);
-    edges.add(observation.node, levelNode);
+    if (previousLevelNode !== null) edges.add(previousLevelNode, owner.buffer[value]!);
+    edges.add(owner.buffer[value]!, levelNode);
   }
   return nodes;
 };
