@@ -215,7 +215,7 @@ const UNCHECKED: { readonly [name in WorkloadChecker]?: Untested } = {
     why: "clocks and timers may be off by that much",
   },
   watch: { what: ["changes that delete a key"], why: "the workload only writes" },
-  log: { what: ["consumer groups"], why: "a group may move a log at any time" },
+  log: { what: ["consumer groups"], why: "each reader of the workload keeps its own position" },
 };
 
 type OptionsOf<Check> = Check extends (history: History, options: infer Options) => unknown
