@@ -1,6 +1,7 @@
 /** Finds reads of a counter that lie within their bounds, but are no sum of its additions. */
 
 import { endOf, type Operation } from "../history/operation.js";
+import type { Untested } from "../run/completion.js";
 import { completionOf } from "./evidence.js";
 
 /** A set of integers, as ascending ranges that do not touch. Most sets of sums are one range. */
@@ -12,6 +13,12 @@ const RANGES_MAX = 256;
 const STEPS_MIN = 1_000_000;
 const STEPS_PER_OPERATION = 20;
 
+/** What a pass leaves open if some reads were not decided. */
+export const UNDECIDED_SUMS: Untested = {
+  what: ["whether each read is a sum of whole additions"],
+  why: "the amounts are fractions, or have too many sums",
+};
+
 export interface CheckedSums {
   /** The first read that is no possible sum, or null. */
   readonly wrong: Operation | null;
@@ -22,9 +29,14 @@ export interface CheckedSums {
 /**
  * A read must be the sum of the additions that completed before it began, and of some of the others
  * that began before it ended. Both lists are in the order of their invocations. `adds` has no
- * failed ones, and `reads` only successful ones that are within their bounds.
+ * failed ones, and `reads` only successful ones that are within their bounds. With `mayLag`,
+ * a read need not have any addition.
  */
-export function checkSums(adds: readonly Operation[], reads: readonly Operation[]): CheckedSums {
+export function checkSums(
+  adds: readonly Operation[],
+  reads: readonly Operation[],
+  { mayLag = false } = {},
+): CheckedSums {
   const amounts = adds.map(({ value }) => Number(value));
   if (!amounts.every(Number.isInteger)) return { wrong: null, isComplete: false };
 
@@ -57,7 +69,7 @@ export function checkSums(adds: readonly Operation[], reads: readonly Operation[
     if (stepsLeft <= 0) continue;
 
     for (; (adds[next]?.invoked ?? Infinity) < read.invoked; next++) {
-      if (adds[next]!.type === "ok") running.push(next);
+      if (adds[next]!.type === "ok" && !mayLag) running.push(next);
       else ofUnknown = widen(ofUnknown, next);
     }
     const hasEnded = (add: number): boolean => endOf(adds[add]!) < read.invoked;

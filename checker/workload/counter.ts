@@ -13,7 +13,7 @@ import { clientOf, endOf, type History, type Operation } from "../history/operat
 import type { Untested } from "../run/completion.js";
 import { RETRY_HINT } from "../sentence.js";
 import type { CheckResult } from "../verdict.js";
-import { checkSums } from "./counter-sums.js";
+import { checkSums, UNDECIDED_SUMS } from "./counter-sums.js";
 import {
   collectWitness,
   countOutcomes,
@@ -65,10 +65,6 @@ export const checkPnCounter = (history: History): CheckResult<CounterDetails> =>
 
 type Name = "counter" | "pn-counter";
 
-const SUMS: Untested = {
-  what: ["whether each read is a sum of whole additions"],
-  why: "the amounts are fractions, or have too many sums",
-};
 const ONE_ORDER: Untested = {
   what: ["whether all reads fit one order of the additions"],
   why: "kvtest check --model counter searches for one",
@@ -122,7 +118,7 @@ const check = (history: History, checker: Name): CheckResult<CounterDetails> => 
     }
 
     const because = `${formatCount(reads.length, "read")} of ${formatCount(adds.length, "addition")}, each within its bounds`;
-    const untested = [...(isComplete ? [] : [SUMS]), ONE_ORDER];
+    const untested = [...(isComplete ? [] : [UNDECIDED_SUMS]), ONE_ORDER];
     return { status: "valid", checker, because, witness: [], details, untested };
   }
 

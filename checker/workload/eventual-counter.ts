@@ -9,6 +9,7 @@ import type { Json } from "../history/event.js";
 import type { History, Operation } from "../history/operation.js";
 import type { CheckResult } from "../verdict.js";
 import { findExcessiveAddition, prefixSums } from "./counter.js";
+import { checkSums, UNDECIDED_SUMS } from "./counter-sums.js";
 import { describeUnansweredRead, findFinalReads, nameReader } from "./eventual-set.js";
 import {
   collectWitness,
@@ -41,7 +42,7 @@ export interface EventualCounterDetails {
  *   acknowledged additions and some of those with an unknown outcome. This is a claim about the end
  *   of the history, so the nodes need enough time before these reads;
  * - any read is above the sum of all positive additions invoked before its completion, or below
- *   that of the negative.
+ *   that of the negative, or is no sum of some of them.
  *
  * Unknown if the last reads are possible sums but differ, because an addition of unknown outcome
  * may take effect at any time.
@@ -106,6 +107,13 @@ export const checkEventualCounter = (history: History): CheckResult<EventualCoun
     return refute(because, [...impossible.slice(0, SAMPLES_MAX), ...adds]);
   }
 
+  const possible = adds.filter(({ type }) => type !== "fail");
+  const { wrong: partial, isComplete } = checkSums(possible, reads, { mayLag: true });
+  if (partial !== null) {
+    const because = `${partial.node ?? "a node"} returned ${JSON.stringify(partial.result)}, which is no sum of whole additions`;
+    return refute(because, [partial, ...adds]);
+  }
+
   const unanswered = describeUnansweredRead(history, finalReads);
   if (unanswered !== null) return unknownVerdict(checker, unanswered, details);
   if (finalReads.length === 0) {
@@ -122,7 +130,8 @@ export const checkEventualCounter = (history: History): CheckResult<EventualCoun
 
   const unsure = total === details.sum ? "" : " and of some with an unknown outcome";
   const because = `${formatCount(finalReads.length, "client")} read ${total} last, the sum of ${formatCount(details.adds.ok, "acknowledged addition")}${unsure}`;
-  return { status: "valid", checker, because, witness: [], details };
+  const untested = isComplete ? undefined : [UNDECIDED_SUMS];
+  return { status: "valid", checker, because, witness: [], details, untested };
 };
 
 /** Integers beyond 2^53 are strings of digits. */

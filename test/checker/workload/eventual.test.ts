@@ -147,6 +147,15 @@ test("eventual-counter: earlier reads may be too low, but not above everything t
   ).toBe("invalid");
 });
 
+test("eventual-counter: an earlier read may lack additions, but not a part of one", () => {
+  const judge = (early: number): string => {
+    const adds = [...done(0, "add", 2, 2), ...done(0, "add", 5, 5)];
+    const reads = [...done(0, "read", null, early), ...done(0, "read", null, 7)];
+    return checkEventualCounter(historyOf([...adds, ...reads])).status;
+  };
+  expect([0, 2, 3, 5].map(judge)).toEqual(["valid", "valid", "invalid", "valid"]);
+});
+
 const read = (node: string, result: Json) => call(node, "read", result);
 
 test.each([
