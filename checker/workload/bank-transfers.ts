@@ -11,10 +11,12 @@
  */
 
 import { isObject, type Json, type JsonObject } from "../base/json.js";
+import { memoize } from "../base/memoize.js";
 import type { RemainingSteps } from "../base/minimize.js";
 import { clientOf, endOf, type History, type Operation } from "../history/operation.js";
 import type { Untested } from "../run/completion.js";
 import { isCutShort, readRunRecord } from "../run/run-record.js";
+import type { BankRead } from "./bank-reads.js";
 import { completionOf, type WorkloadFinding } from "./evidence.js";
 
 /** What the transfers say about the reads. */
@@ -58,17 +60,17 @@ const TOO_MANY: Untested = {
 /** `reads` are the successful ones. Each must have a number for each of its `accounts`. */
 export function followTransfers(
   history: History,
-  reads: readonly Operation[],
+  reads: readonly BankRead[],
   accounts: readonly string[],
 ): FollowedTransfers {
-  const byEnd = reads.toSorted((a, b) => completionOf(a) - completionOf(b));
+  const byEnd = reads.toSorted((a, b) => completionOf(a.op) - completionOf(b.op));
   const book = openBook(history, byEnd[0]!, accounts);
   if (typeof book === "string")
     return { finding: null, untested: [{ what: FOLLOWING, why: book }] };
 
   // The last read comes first, because it decides most.
   const last = reads.at(-1)!;
-  const isFinal = isFinalRead(history, last);
+  const isFinal = isFinalRead(history, last.op);
   const lacking = last === byEnd[0] ? null : book.checkWithAllAcknowledged(last);
   const finding = book.checkInTurn(byEnd.slice(1)) ?? (isFinal ? lacking : null);
 
@@ -79,7 +81,7 @@ export function followTransfers(
     doubt: mayLag
       ? `${lacking.because}. That may be a loss or a delay: end the history with a read after all transfers`
       : undefined,
-    untested: [...book.listUntested(last), OLD_READS],
+    untested: [...book.listUntested(last.op), OLD_READS],
   };
 }
 
@@ -94,7 +96,7 @@ function isFinalRead(history: History, read: Operation): boolean {
 }
 
 /** Reads the transfers that may have happened. Returns the reason if they cannot be followed. */
-function openBook(history: History, first: Operation, accounts: readonly string[]): Book | string {
+function openBook(history: History, first: BankRead, accounts: readonly string[]): Book | string {
   const all = history.operations.filter(({ f }) => f === "transfer");
   if (all.length === 0) return "the history has none";
 
@@ -127,12 +129,13 @@ function openBook(history: History, first: Operation, accounts: readonly string[
       ? transfers
       : transfers.map((one) => ({ ...one, amount: Math.round(one.amount * scale) }));
 
-  const start = listBalances(first, numbers);
+  const listBalances = createBalanceLister(numbers);
+  const start = listBalances(first);
   const moved = scaled.reduce((sum, { amount }) => sum + amount, 0);
   if (start.some((balance) => Math.abs(balance) * scale + moved > Number.MAX_SAFE_INTEGER)) {
     return "the numbers are too large";
   }
-  return new Book(scaled, { first, start, accounts, numbers, scale });
+  return new Book(scaled, { first: first.op, start, accounts, listBalances, scale });
 }
 
 /**
@@ -146,12 +149,19 @@ function findFields({ type, value, result }: Operation): JsonObject {
 }
 
 /** The balance of each account by its number. An account without a row has no money. */
-function listBalances(read: Operation, numbers: ReadonlyMap<string, number>): Float64Array {
-  // The caller has validated the read. In a list, accounts are numbered from 0.
-  const result = read.result as JsonObject;
-  const balances = new Float64Array(numbers.size);
-  for (const name of Object.keys(result)) balances[numbers.get(name)!] = Number(result[name]);
-  return balances;
+type ListBalances = (read: BankRead) => Float64Array;
+
+function createBalanceLister(numbers: ReadonlyMap<string, number>): ListBalances {
+  const listNumbers = memoize((names: readonly string[]) =>
+    names.map((name) => numbers.get(name)!),
+  );
+  return ({ accounts, balances }) => {
+    const byNumber = new Float64Array(numbers.size);
+    listNumbers(accounts!).forEach((number, i) => {
+      byNumber[number] = Number(balances[i]);
+    });
+    return byNumber;
+  };
 }
 
 /** Moves that may or may not have happened, and how much they can change each account. */
@@ -217,7 +227,7 @@ interface Opening {
   readonly first: Operation;
   readonly start: Float64Array;
   readonly accounts: readonly string[];
-  readonly numbers: ReadonlyMap<string, number>;
+  readonly listBalances: ListBalances;
   /** The factor by which the amounts of the transfers were multiplied. */
   readonly scale: number;
 }
@@ -236,11 +246,11 @@ class Book {
   }
 
   /** The first of these reads, which are in the order of their completions, that is impossible. */
-  checkInTurn(reads: readonly Operation[]): WorkloadFinding | null {
+  checkInTurn(reads: readonly BankRead[]): WorkloadFinding | null {
     const open = new OpenMoves(this.#opening.accounts.length);
     let next = 0;
     for (const read of reads) {
-      for (; (this.#transfers[next]?.op.invoked ?? Infinity) < completionOf(read); next++) {
+      for (; (this.#transfers[next]?.op.invoked ?? Infinity) < completionOf(read.op); next++) {
         this.#addOptional(open, this.#transfers[next]!);
       }
       const finding = this.#compare(read, open, []);
@@ -250,12 +260,12 @@ class Book {
   }
 
   /** Checks a read that must have every transfer that was acknowledged before it began. */
-  checkWithAllAcknowledged(read: Operation): WorkloadFinding | null {
+  checkWithAllAcknowledged(read: BankRead): WorkloadFinding | null {
     const open = new OpenMoves(this.#opening.accounts.length);
     const certain: Transfer[] = [];
     for (const transfer of this.#transfers) {
-      if (transfer.op.invoked > completionOf(read)) break;
-      if (endOf(transfer.op) > read.invoked) this.#addOptional(open, transfer);
+      if (transfer.op.invoked > completionOf(read.op)) break;
+      if (endOf(transfer.op) > read.op.invoked) this.#addOptional(open, transfer);
       else if (this.#mayBeInFirst(transfer)) open.add(transfer);
       else certain.push(transfer);
     }
@@ -285,9 +295,10 @@ class Book {
     if (this.#mayBeInFirst(transfer)) open.add({ from: to, to: from, amount });
   }
 
-  #compare(read: Operation, open: OpenMoves, certain: readonly Move[]): WorkloadFinding | null {
-    const { first, start, accounts, numbers, scale } = this.#opening;
-    const balances = listBalances(read, numbers);
+  #compare(compared: BankRead, open: OpenMoves, certain: readonly Move[]): WorkloadFinding | null {
+    const { first, start, accounts, listBalances, scale } = this.#opening;
+    const read = compared.op;
+    const balances = listBalances(compared);
 
     // What the open moves have to explain.
     const changes = balances.map((balance, i) => Math.round((balance - start[i]!) * scale));

@@ -4,11 +4,15 @@
  */
 
 import { sumBy } from "es-toolkit";
+import type { JsonObject } from "../base/json.js";
+import { lookUp } from "../base/lists.js";
+import { memoize } from "../base/memoize.js";
 import { addIntegers, type ExactNumber, isExactInteger, isExactNumber } from "../base/numbers.js";
 import { formatCount } from "../base/text.js";
 import type { Json } from "../history/event.js";
-import { clientOf, type History, type Operation } from "../history/operation.js";
+import { clientOf, type History } from "../history/operation.js";
 import type { CheckResult } from "../verdict.js";
+import { type BankRead, listBankReads } from "./bank-reads.js";
 import { followTransfers } from "./bank-transfers.js";
 import {
   collectWitness,
@@ -47,9 +51,12 @@ export interface BankDetails extends FindingDetails {
  * them must also follow from the transfers, see `bank-transfers.ts`.
  */
 export const checkBank = (history: History, options: BankOptions): CheckResult<BankDetails> => {
-  const reads = history.operations.filter(({ f, type }) => f === "read" && type === "ok");
+  const reads = listBankReads(history);
   const known = new Set(options.accounts);
-  const errors = reads.flatMap((op) => findErrors(op, options, known));
+  const listUnknown = memoize((names: readonly string[]) =>
+    names.filter((name) => !known.has(name)),
+  );
+  const errors = reads.flatMap((read) => findErrors(read, options, listUnknown));
   const details = { reads: reads.length, total: options.total, ...summarizeFindings(errors) };
   const checker = "bank";
 
@@ -104,9 +111,9 @@ function reportUnexplained(
 }
 
 const findErrors = (
-  op: Operation,
+  { op, accounts: returned, balances: values }: BankRead,
   { accounts, total: expected, negative }: BankOptions,
-  known: ReadonlySet<string>,
+  listUnknown: (accounts: readonly string[]) => readonly string[],
 ): readonly BankError[] => {
   const error = (kind: string, why: string, deviation = 0): BankError => ({
     kind,
@@ -115,18 +122,18 @@ const findErrors = (
     deviation,
   });
 
-  if (op.result === null || typeof op.result !== "object") {
+  if (returned === null) {
     return [error("not-balances", `${JSON.stringify(op.result)}, expected balances by account`)];
   }
 
-  // In a list, accounts are numbered from 0.
-  const balances = op.result as { readonly [account: string]: Json };
-  const unexpected = Object.keys(balances).filter((account) => !known.has(account));
-  const values = Object.values(balances);
+  // Only a wrong read needs its balances by name.
+  const findBalance = (account: string): Json | undefined =>
+    lookUp(op.result as JsonObject, account);
+  const unexpected = listUnknown(returned);
   const listAccounts = (isWrong: (balance: Json) => boolean): readonly string[] =>
     values.some(isWrong)
       ? accounts.filter(
-          (account) => Object.hasOwn(balances, account) && isWrong(balances[account]!),
+          (account) => findBalance(account) !== undefined && isWrong(findBalance(account)!),
         )
       : [];
   const withoutNumber = listAccounts((balance) => !isExactNumber(balance));
@@ -151,7 +158,7 @@ const findErrors = (
   }
   if (!negative && overdrawn.length > 0) {
     const debts = overdrawn.map(
-      (account) => `${JSON.stringify(balances[account])} in account ${account}`,
+      (account) => `${JSON.stringify(findBalance(account))} in account ${account}`,
     );
     errors.push(error("negative-balance", `a negative balance of ${debts.join(", ")}`));
   }

@@ -12,6 +12,7 @@ import type { ReadHistory } from "../history/reader.js";
 import { suggestModel } from "../history/suggest-model.js";
 import { transactionsOf } from "../history/transactions.js";
 import { type BankOptions, sumBalances } from "./bank.js";
+import { listBankReads } from "./bank-reads.js";
 import { hasGrowingRows } from "./growing-rows.js";
 import { hasLogSteps } from "./log-steps.js";
 import type { SetFullOptions } from "./set-full.js";
@@ -147,24 +148,22 @@ const readsAccounts = (history: History): boolean =>
  * The accounts are those of that read and of the transfers, because an account without money may
  * have no row. Accounts may not be overdrawn, as in Jepsen's test.
  */
-const bankOptionsOf = memoize(({ operations }: History): BankOptions => {
-  const reads = operations.flatMap(({ f, type, result }) => {
-    if (f !== "read" || type !== "ok" || result === null || typeof result !== "object") return [];
-    const balances = Object.values<Json>(result);
-    if (balances.length === 0 || !balances.every(isExactNumber)) return [];
-    return { result, total: sumBalances(balances) };
+const bankOptionsOf = memoize((history: History): BankOptions => {
+  const reads = listBankReads(history).flatMap(({ accounts, balances }) => {
+    if (accounts === null || balances.length === 0 || !balances.every(isExactNumber)) return [];
+    return { accounts, total: sumBalances(balances) };
   });
   const counts = countEach(reads.map(({ total }) => total));
   const trusted = reads.find(({ total }) => counts.get(total)! > 1) ?? reads[0];
   if (trusted === undefined) return { accounts: [], total: 0, negative: false };
 
   const named = new Set<Json | undefined>();
-  for (const { f, value } of operations) {
+  for (const { f, value } of history.operations) {
     if (f !== "read" && isObject(value)) named.add(value["from"]).add(value["to"]);
   }
   const names = [...named].filter((name) => typeof name === "number" || typeof name === "string");
   return {
-    accounts: [...new Set([...Object.keys(trusted.result), ...names.map(String)])],
+    accounts: [...new Set([...trusted.accounts, ...names.map(String)])],
     total: trusted.total,
     negative: false,
   };
