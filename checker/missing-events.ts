@@ -86,9 +86,17 @@ function keepEvidence(
     case "jobs":
       return null;
 
-    default:
-      return cut();
+    case undefined:
+    case "register":
+    case "unique-register":
+    case "counter":
+    case "pn-counter":
+    case "queue":
+    case "lock":
+    case "watch":
+      break;
   }
+  return cut();
 }
 
 /** A delete can be repeated, and a read by predicate also says which rows were not there. */

@@ -6,8 +6,8 @@ import type { Finding } from "./finding.js";
 import type { ProofExtent } from "./history/proof-extent.js";
 import type { Pattern } from "./pattern.js";
 import type { Row } from "./row.js";
-import type { Untested } from "./run/completion.js";
 import type { Excuse } from "./run/excuses.js";
+import type { Untested } from "./untested.js";
 
 /**
  * Combined verdicts take the highest severity: unknown never hides invalid and never counts as

@@ -12,6 +12,7 @@ import type { History, Operation } from "../history/operation.js";
 import { columnsOf, OK } from "../history/operation-columns.js";
 import { isMismatchError } from "../history/outcome.js";
 import { finishSentence } from "../sentence.js";
+import type { Untested } from "../untested.js";
 import type { CheckResult } from "../verdict.js";
 import { excuseOnce, joinIfAny } from "./excuses.js";
 import { readCause } from "./exit-cause.js";
@@ -46,18 +47,7 @@ import {
   summarizeFaults,
 } from "./tested.js";
 
-/**
- * The things that a run left out for one reason. For example, `what` is `["deletes"]` and `why` is
- * `the definition has no request for them`.
- */
-export interface Untested {
-  readonly what: readonly string[];
-  readonly why: string;
-  /** Set if `why` says how the user can have them tested. */
-  readonly isOptIn?: boolean;
-  /** Set if the pass says little without them, so that they are named first. */
-  readonly isLargest?: boolean;
-}
+export type { Untested };
 
 /** What a run covered, in words. Each field is empty if there is nothing to say. */
 interface Coverage {

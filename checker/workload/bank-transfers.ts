@@ -14,8 +14,8 @@ import { isObject, type Json, type JsonObject } from "../base/json.js";
 import { memoize } from "../base/memoize.js";
 import type { RemainingSteps } from "../base/minimize.js";
 import { clientOf, endOf, type History, type Operation } from "../history/operation.js";
-import type { Untested } from "../run/completion.js";
 import { isCutShort, readRunRecord } from "../run/run-record.js";
+import type { Untested } from "../untested.js";
 import type { BankRead } from "./bank-reads.js";
 import { completionOf, type WorkloadFinding } from "./evidence.js";
 
@@ -65,8 +65,9 @@ export function followTransfers(
 ): FollowedTransfers {
   const byEnd = reads.toSorted((a, b) => completionOf(a.op) - completionOf(b.op));
   const book = openBook(history, byEnd[0]!, accounts);
-  if (typeof book === "string")
+  if (typeof book === "string") {
     return { finding: null, untested: [{ what: FOLLOWING, why: book }] };
+  }
 
   // The last read comes first, because it decides most.
   const last = reads.at(-1)!;

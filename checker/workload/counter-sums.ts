@@ -1,7 +1,7 @@
 /** Finds reads of a counter that lie within their bounds, but are no sum of its additions. */
 
 import { endOf, type Operation } from "../history/operation.js";
-import type { Untested } from "../run/completion.js";
+import type { Untested } from "../untested.js";
 import { completionOf } from "./evidence.js";
 
 /** A set of integers, as ascending ranges that do not touch. Most sets of sums are one range. */
@@ -81,8 +81,9 @@ export function checkSums(
       sums = widen(sums, add);
     }
     const rest = (Number(read.result) - certain) / unit;
-    if (!sums.some(([low, high]) => low <= rest && rest <= high))
+    if (!sums.some(([low, high]) => low <= rest && rest <= high)) {
       return { wrong: read, isComplete };
+    }
   }
   return { wrong: null, isComplete };
 }

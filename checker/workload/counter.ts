@@ -10,8 +10,8 @@ import { countBelow } from "../base/lists.js";
 import { formatCount } from "../base/text.js";
 import type { Json } from "../history/event.js";
 import { clientOf, endOf, type History, type Operation } from "../history/operation.js";
-import type { Untested } from "../run/completion.js";
 import { RETRY_HINT } from "../sentence.js";
+import type { Untested } from "../untested.js";
 import type { CheckResult } from "../verdict.js";
 import { checkSums, UNDECIDED_SUMS } from "./counter-sums.js";
 import {

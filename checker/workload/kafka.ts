@@ -11,8 +11,8 @@ import type { Json } from "../history/event.js";
 import { clientOf, type History, type Operation } from "../history/operation.js";
 import { columnsOf, withChanges } from "../history/operation-columns.js";
 import { sortNumbers } from "../quantile.js";
-import type { Untested } from "../run/completion.js";
 import { RETRY_HINT } from "../sentence.js";
+import type { Untested } from "../untested.js";
 import type { CheckResult } from "../verdict.js";
 import {
   collectWitness,

@@ -135,7 +135,7 @@ class StepReader implements LogSteps {
     const keys = this.#logs.values;
     const { start, rows } = groupRows(this.#pollLog.view(), keys.length);
     for (const log of new Set([...this.#sendsByLog.keys(), ...keys.keys()])) {
-      const key = String(keys[log]);
+      const key = nameLog(keys[log]!);
       const sends = this.#sendsByLog.get(log) ?? [];
       const polls = this.#createPolls(key, rows.subarray(start[log], start[log + 1]));
       if (sends.length > 0 || polls.length > 0) yield { key, sends, polls };
@@ -233,9 +233,9 @@ class StepReader implements LogSteps {
     for (let i = 0; i < steps.length; i++) {
       const step = toList(steps[i]);
       const answer = i < answers ? values.member(result[row]!, i) : NULL;
-      if (step[0] === "send" && step.length === 3)
+      if (step[0] === "send" && step.length === 3) {
         this.#takeSend(op, step, toList(values.value(answer)));
-      else if (step[0] === "poll" && step.every(isNameOrNull)) this.#takePoll(op, row, answer);
+      } else if (step[0] === "poll" && step.every(isNameOrNull)) this.#takePoll(op, row, answer);
       else this.#refuse(op, steps[i]!, "[send key message] or [poll]");
     }
   }
@@ -274,8 +274,9 @@ class StepReader implements LogSteps {
     const length = values.lengthOf(answer);
     const isPoll = length > 0 && values.value(values.member(answer, 0)) === "poll";
     if (op.type === "fail" || (op.type === "info" && !isPoll)) return;
-    if (!isPoll || length > 2)
+    if (!isPoll || length > 2) {
       return this.#refuse(op, toList(values.value(answer)), "[poll messages]");
+    }
     if (op.type === "ok" && length < 2) {
       const why =
         "this poll does not say what it returned. Maelstrom may leave that out of history.edn: check history.txt or jepsen.log";

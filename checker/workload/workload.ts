@@ -7,7 +7,7 @@ import { checkIsolation, type IsolationOptions } from "../check-isolation.js";
 import type { DetailsByChecker } from "../checks.js";
 import { endOf, type History, type Operation } from "../history/operation.js";
 import { columnsOf, withOperations } from "../history/operation-columns.js";
-import type { Untested } from "../run/completion.js";
+import type { Untested } from "../untested.js";
 import { type CheckResult, worstValidity } from "../verdict.js";
 import { checkBank } from "./bank.js";
 import { checkCausalReverse } from "./causal-reverse.js";

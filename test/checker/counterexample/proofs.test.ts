@@ -4,6 +4,7 @@ import { checkLinearizable } from "../../../checker/check-linearizable.js";
 import type { Json } from "../../../checker/history/event.js";
 import type { History, Operation } from "../../../checker/history/operation.js";
 import type { ModelName } from "../../../checker/model/models.js";
+import { sentenceText } from "../../../checker/sentence.js";
 import { between, type Draw, drawn, forAll } from "../../support/drawn.js";
 import { rounds } from "../../support/rounds.js";
 import { events, inTurn } from "../history/in-turn.js";
@@ -42,7 +43,10 @@ test("the proof of a second holder has the first, and not the release of the one
     ...turns.slice(0, -2),
     "2 invoke acquire nil",
     ...turns.slice(-2),
-    ...["2 ok acquire nil", "2 invoke release nil", "3 invoke acquire nil", "3 ok acquire nil"],
+    "2 ok acquire nil",
+    "2 invoke release nil",
+    "3 invoke acquire nil",
+    "3 ok acquire nil",
     "2 fail release nil",
   );
   const { verdict, history } = checkHistory(text);
@@ -70,7 +74,7 @@ test("only what follows the word mismatch is quoted as a reply", () => {
     ]);
     const refused = operations.map((op) => (op.type === "fail" ? { ...op, error } : op));
     const [finding] = checkLinearizable({ ...rest, run: [], operations: refused }).findings!;
-    return (finding!.why ?? []).join("");
+    return sentenceText(finding!.why ?? []);
   };
   expect(["mismatch", "mismatch: HTTP 409"].map(quote)).toEqual(["", "The reply was: HTTP 409."]);
 });
