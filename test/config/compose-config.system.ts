@@ -4,6 +4,7 @@ import { mkdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 import { mapValues, pickBy, uniq } from "es-toolkit";
 import { execaSync } from "execa";
+import { pre } from "fast-check";
 import { expect, onTestFinished, test, vi } from "vitest";
 import {
   findComposeFile,
@@ -84,7 +85,12 @@ test("kvtest reads the services that Compose reads", () => {
       writeFileSync(join(cwd, path), text);
     }
 
-    const { stdout } = execaSync("docker-compose", ["config", "--format", "json"], { cwd });
+    const args = ["config", "--format", "json"];
+    const { stdout, stderr, failed } = execaSync("docker-compose", args, { cwd, reject: false });
+    // A variable may bring a single quote into a command, and then there is nothing to compare.
+    pre(!stderr.includes("invalid command line string"));
+    expect(failed, stderr).toBe(false);
+
     // Compose prints a file that it can read again, so it doubles each dollar sign.
     const printed: { [name: string]: Printed } = JSON.parse(stdout.replaceAll("$$", "$")).services;
     const ours = Object.entries(readComposeFile(findComposeFile(cwd)!, {}).services)
