@@ -82,7 +82,7 @@ test.each([0, 1000])("without invocations, completions %i ns apart prove no stal
     time: gap * process,
   }));
   const { status, because } = checkHistory(completions, { model: "multi-register" }).verdict;
-  expect([status, because]).toEqual(["unknown", expect.stringContaining("needs the invocation")]);
+  expect([status, because]).toEqual(["unknown", expect.stringContaining("record the invocations")]);
 });
 
 test("a violation names --initial only if its proof rests on the initial value", () => {
