@@ -147,9 +147,7 @@ export function restoreRecorded(
     .listUndeclared?.(given)
     .find((name) => formatValue(loaded.options.set?.[name]) !== formatValue(given[name]));
   if (foreign !== undefined) {
-    return refuse(
-      `its variable ${foreign} is not in the definition: add it to "settings" there`,
-    );
+    return refuse(`its variable ${foreign} is not in the definition: add it to "settings" there`);
   }
 
   return restoreTest(withOptions(loaded, { set: Object.fromEntries(settings) }), recorded);
