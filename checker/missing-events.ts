@@ -75,7 +75,7 @@ function keepEvidence(
     case "eventual-set":
       return withoutUnwrittenValues(history, from);
 
-    // Where a poll had to begin is not in the operations, so the checker is told about the gap.
+    // Where a poll had to begin is not in the operations, so the checker gets the gap.
     case "kafka":
     case "log":
       return historyOf({ ...columnsOf(history), missingFrom: from }, history);

@@ -236,7 +236,7 @@ export class FollowedFile {
   }
 }
 
-/** If it is not known which descriptor has made the sync, each of them may still be told of a failure. */
+/** If it is not known which descriptor has made the sync, each of them may still report a failure. */
 function noteChecked(descriptors: readonly Descriptor[], at: number): void {
   if (descriptors.length === 1) descriptors[0]!.checkedAt = at;
 }

@@ -98,7 +98,7 @@ export function showValues(values: readonly string[]): void {
 export function addSecrets(values: Named, which: "any" | "unusual" | "named" = "unusual"): void {
   const add = (value: string, isNamed: boolean): void => {
     const hasParts = !isLocation(value) && (isNamed || /^[\w+/=.~-]+$/.test(value));
-    // A short word or number cannot be told from the same one in another sense.
+    // A short word or number may also occur with another meaning.
     const isDistinct = (form: string): boolean =>
       form.length >= LENGTH_MIN || (isNamed && form === value && !isPlain(form));
 

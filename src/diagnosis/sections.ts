@@ -70,7 +70,7 @@ interface Labelled {
 /** In brief, a failure has only what leads to its cause, because its page has the rest. */
 export type Detail = "brief" | "full";
 
-/** Whether the result is told by the stories of its defects. A history from elsewhere has none. */
+/** Whether the result consists of the stories of its defects. A history from elsewhere has none. */
 export const isToldByStories = (result: Result, detail: Detail): boolean =>
   detail === "brief" &&
   result.defects.length > 0 &&

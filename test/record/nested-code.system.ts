@@ -42,7 +42,7 @@ afterEach(() => {
 
 /** Each puts a store into the project, and returns its folder. */
 const PLACES: { readonly [name: string]: (origin: string) => string } = {
-  "a submodule that git is told to ignore": (origin) => {
+  "a submodule that git is set to ignore": (origin) => {
     git("submodule", "add", origin, "store");
     git("config", "submodule.store.ignore", "all");
     return "store";
