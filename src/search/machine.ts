@@ -1,9 +1,8 @@
 /** Measures whether this machine has room for another cluster, or has too many. */
 
-import { readFileSync, statfsSync } from "node:fs";
-import { availableParallelism, cpus } from "node:os";
-import { join } from "node:path";
-import { sumBy } from "es-toolkit";
+import { statfsSync } from "node:fs";
+import { availableParallelism } from "node:os";
+import { countCores, watchFreeCores } from "./processors.js";
 
 /** What is left of a resource, in bytes. */
 type Space = { readonly [resource in "memory" | "disk space"]: number };
@@ -12,7 +11,7 @@ export interface Reading {
   /** How many times as long a computation takes as on an idle machine. */
   readonly slowdown: number;
   readonly cores: number;
-  /** How many cores had nothing to do lately. */
+  /** How many cores kvtest could have used besides, lately. */
   readonly idleCores: number;
   readonly free: Space;
   /** What was free before the first cluster started. */
@@ -42,7 +41,7 @@ const CLUSTERS_PER_CORE = 4;
  * The slowdown does not show that the cores are used up, because Linux prefers a process that mostly
  * sleeps. Further clusters would then make no more outages, and only make requests time out.
  */
-const SATURATION = { clustersPerCore: 2, idleCores: 0.4 };
+const SATURATION = { clustersPerCore: 2, idleCores: 0.25 };
 /** The shares of the memory and the disk that stay free. Clusters grow after they were measured. */
 const FREE_SHARE = { toAdd: 0.5, toRemove: 0.25 };
 
@@ -105,20 +104,18 @@ export function followMachine({ dir, listLags, resize, onWarning }: Following): 
   const lacking = new Set<string>();
   let slowdown = 1;
   let idleCores = 0;
-  let idleMs = measureIdleMs();
+  const measureFreeCores = watchFreeCores();
   let overloads = 0;
   if (availableParallelism() === 1) {
     onWarning?.("this machine has one core, on which races between threads rarely show");
   }
 
   const timer = setInterval(() => {
-    slowdown += SMOOTHING * (measureSlowdown() - slowdown);
-    const earlierMs = idleMs;
-    idleMs = measureIdleMs();
-    idleCores += SMOOTHING * ((idleMs - earlierMs) / INTERVAL_MS - idleCores);
+    idleCores += SMOOTHING * (measureFreeCores() - idleCores);
     const clusters = listLags();
     if (clusters === null) return;
 
+    slowdown += SMOOTHING * (measureSlowdown() - slowdown);
     const free = measureSpace(dir);
     const advice = advise({ slowdown, cores, idleCores, free, freeAtFirst }, clusters);
     if (advice === "add") resize(clusters.length + 1);
@@ -135,9 +132,6 @@ export function followMachine({ dir, listLags, resize, onWarning }: Following): 
   }, INTERVAL_MS);
   return () => clearInterval(timer);
 }
-
-/** The time for which the cores have been idle since the machine started. */
-const measureIdleMs = (): number => sumBy(cpus(), ({ times }) => times.idle);
 
 function measureSlowdown(): number {
   const startMs = performance.now();
@@ -158,28 +152,4 @@ function measureSpace(dir: string): Space {
     // The folder is gone, which the clusters will report.
     return { memory, "disk space": 0 };
   }
-}
-
-/**
- * The files with the quota of processor time and its period, in versions 2 and 1 of control groups.
- */
-const QUOTA_FILES = [["cpu.max"], ["cpu/cpu.cfs_quota_us", "cpu/cpu.cfs_period_us"]];
-
-/**
- * How many cores this process can keep busy. In a container that may be a fraction of one; Node.js
- * 20 ignores such a limit.
- */
-export function countCores(controlGroup = "/sys/fs/cgroup"): number {
-  const quotas = QUOTA_FILES.map((files) => {
-    try {
-      const text = files.map((file) => readFileSync(join(controlGroup, file), "utf8")).join(" ");
-      const [quota, period] = text.split(/\s+/);
-      return Number(quota) / Number(period);
-    } catch {
-      return Infinity;
-    }
-  });
-
-  // Without a limit, the quota is "max" or -1.
-  return Math.min(availableParallelism(), ...quotas.filter((cores) => cores > 0));
 }

@@ -1,6 +1,7 @@
 /** Runs clusters side by side, as many as the machine has room for. */
 
-import { countCores, followMachine } from "./machine.js";
+import { followMachine } from "./machine.js";
+import { countCores } from "./processors.js";
 
 /** The place of one cluster in the pool. */
 export interface Slot {

@@ -18,7 +18,7 @@ import type { RunControls } from "../harness/run-controls.js";
 import { packTest, TestWorker } from "../harness/worker.js";
 import { REFERENCE } from "../reference/reference.js";
 import type { FinishedRun } from "../run/result.js";
-import { countCores } from "./machine.js";
+import { countCores } from "./processors.js";
 
 interface RunnerOptions {
   /** The name under which the workers appear in the list of processes. */

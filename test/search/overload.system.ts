@@ -9,7 +9,7 @@ import { createGatePolicy } from "../../src/gate/policy.js";
 import { runResolvedTest } from "../../src/harness/run-test.js";
 import { listClusterRecords } from "../../src/record/records.js";
 import type { FinishedRun } from "../../src/run/result.js";
-import { countCores } from "../../src/search/machine.js";
+import { countCores } from "../../src/search/processors.js";
 import { runSearch } from "../../src/search/search.js";
 import { freshDir, until } from "../cli/kvtest.js";
 import { plan } from "../sweep/play-sweep.js";

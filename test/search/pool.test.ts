@@ -4,8 +4,8 @@ import { mkdirSync, rmSync, writeFileSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { countCores } from "../../src/search/machine.js";
 import { runPool, type Slot } from "../../src/search/pool.js";
+import { countCores } from "../../src/search/processors.js";
 import { freshDir } from "../cli/kvtest.js";
 
 /** Runs the jobs of a queue, with so many places at first. A job ends when the test calls `end` for it. */
