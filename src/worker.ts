@@ -1,10 +1,12 @@
 /** The program of a `TestWorker`: runs the tests that another process of kvtest sends. */
 
+import { setFlagsFromString } from "node:v8";
 import { createBirpc } from "birpc";
 import { errorMessage } from "../checker/base/text.js";
 import type { Guardian } from "./cluster/guardian.js";
 import { shareGuardian } from "./cluster/local-host.js";
 import { NodeStartError } from "./cluster/node.js";
+import { listCompilerFlags } from "./core/compiler-flags.js";
 import { isForeignCode } from "./core/foreign-code.js";
 import type { Attend } from "./core/hold.js";
 import type { PickTrial } from "./core/trial.js";
@@ -74,6 +76,8 @@ async function work(
   };
 
   const resolved = await unpackTest(test);
+  // A simulation spends its time in few functions.
+  if (picksTrials && !test.test.simulated) setFlagsFromString(listCompilerFlags().join(" "));
 
   const picking = picksTrials && {
     pickTrial: await connectSearch(id, test.test.simulated),
@@ -132,6 +136,7 @@ const FORWARDED = [
   "waitContinues",
   "waitEnded",
   "eventLoopLag",
+  "processorTime",
   "progress",
 ] as const;
 

@@ -25,7 +25,11 @@ const PHASES = {
 type Counts = Parameters<RunObserver["progress"]>[0];
 
 export class ProgressLine
-  implements Omit<RunObserver, "cluster" | "measured" | "eventLoopLag" | "waiting" | "trialEnded">
+  implements
+    Omit<
+      RunObserver,
+      "cluster" | "measured" | "eventLoopLag" | "processorTime" | "waiting" | "trialEnded"
+    >
 {
   readonly #quiet: boolean;
   readonly #verbose: boolean;

@@ -65,6 +65,8 @@ export interface RunObserver extends ProgressObserver, WaitObserver {
   waiting(suspected?: Pattern, leftMs?: number): void;
   /** How late the timers of the run have been in the last seconds, on average. */
   eventLoopLag(ms: number): void;
+  /** The processor time that the nodes have used so far, if they run on this machine. */
+  processorTime(ms: number): void;
   /** A trial of the test's own plan has ended. */
   trialEnded(report: TrialReport): void;
   /** A fact that later clusters of the same database need not find out again. */
@@ -87,6 +89,7 @@ export const completeObserver = (given: Partial<RunObserver> = {}): RunObserver 
   waitContinues: (what, timeoutMs) => given.waitContinues?.(what, timeoutMs),
   waitEnded: (what) => given.waitEnded?.(what),
   eventLoopLag: (ms) => given.eventLoopLag?.(ms),
+  processorTime: (ms) => given.processorTime?.(ms),
   trialEnded: (report) => given.trialEnded?.(report),
   measured: (facts) => given.measured?.(facts),
   progress: (counts) => given.progress?.(counts),

@@ -3,6 +3,7 @@
  * and from each replica, so that the history shows any loss.
  */
 
+import { difference } from "es-toolkit";
 import type { Json, OpEvent } from "../../checker/history/event.js";
 import { isMismatchError } from "../../checker/history/outcome.js";
 import type { FailedService } from "../../checker/run/run-record.js";
@@ -13,10 +14,12 @@ import { isWalk, type Trial } from "../core/trial.js";
 import type { Generator } from "../workload/generator.js";
 import type { Workload } from "../workload/workload.js";
 import { compareReplicas } from "./compare-replicas.js";
+import { listFillerKeys, readFillerKeys } from "./filler-keys.js";
 import { ClientThreads, interpret } from "./interpreter.js";
 import { chooseReplicas, followLeader, type Replicas } from "./replicas.js";
 import type { Run } from "./run-context.js";
 import { askFor, awaitServed, canProbe, type ServiceWait, tryReadsAndWrites } from "./serving.js";
+import type { TrialOutcome } from "./trial-source.js";
 import {
   chooseProgressTimeout,
   chooseRecoveryTimeout,
@@ -35,7 +38,11 @@ const OLD_KEYS = 20;
  * Reads the keys of the latest trial, and a sample of the older ones. Resolves with whether all
  * reads have succeeded.
  */
-export async function readBack(run: Run, trial: Trial): Promise<boolean> {
+export async function readBack(
+  run: Run,
+  trial: Trial,
+  { outages }: TrialOutcome,
+): Promise<boolean> {
   const { tracker, history, test } = run;
   const older = [...tracker.keys].filter((key) => !tracker.recentKeys.has(key));
   const draw = createDraw(test.seed, tracker.keys.size, "read-back");
@@ -47,7 +54,13 @@ export async function readBack(run: Run, trial: Trial): Promise<boolean> {
   run.observer.phase("read", "");
   const { damaged } = tracker.ledger;
   const intact = sample.filter((key) => !damaged.has(key));
-  let { isRead, isSettled } = await readKeys(run, await chooseReplicas(run, false), keys);
+  const replicas = await chooseReplicas(run, false);
+  // A dump has all keys in one request.
+  const fillers = isWalk(trial) && replicas?.source === "reads" ? listFillerKeys(run) : [];
+  let { isRead, isSettled } = await readKeys(run, replicas, difference(keys, fillers));
+  if (isRead && fillers.length > 0) {
+    isRead = await runReads(run, readFillerKeys(run, dropUnreadable(run, fillers), outages));
+  }
 
   // If this trial has destroyed old data, all of it is read now. The rest of the damage would
   // otherwise be counted for the later trials that come across it.
@@ -56,8 +69,8 @@ export async function readBack(run: Run, trial: Trial): Promise<boolean> {
     ? older.filter((key) => !sample.includes(key) && !damaged.has(key))
     : [];
   if (isRead && remainingKeys.length > 0) {
-    const replicas = await chooseReplicas(run, false);
-    ({ isRead, isSettled } = await readKeys(run, replicas, dropUnreadable(run, remainingKeys)));
+    const again = await chooseReplicas(run, false);
+    ({ isRead, isSettled } = await readKeys(run, again, dropUnreadable(run, remainingKeys)));
   }
 
   // Reading the keys of all walks once more in the end would take a third of their requests. If this

@@ -35,6 +35,7 @@ import {
 } from "../core/trial.js";
 import type { RequestKind } from "../workload/generator.js";
 import { awaitChangedNodes, awaitEarlierRepairs, needsQuiet } from "./changed-nodes.js";
+import { listFillerKeys } from "./filler-keys.js";
 import { findFixedLeader, findLeader, noteLeader } from "./find-leader.js";
 import { interpret } from "./interpreter.js";
 import type { RequestOptions } from "./pacer.js";
@@ -520,7 +521,8 @@ class ActionInterpreter {
   }
 
   async #readBack({ to, limitMs }: InstructionOf<"read-back">): Promise<void> {
-    const count = this.#run.tracker.recentKeys.size;
+    // The read-back after the walk has the keys that have only filled the log.
+    const count = this.#run.tracker.recentKeys.size - listFillerKeys(this.#run).length;
     for (const node of to) {
       await this.#repeatMany({ kind: "repeat", request: "read-each", to: [node], limitMs, count });
     }
@@ -732,6 +734,11 @@ class ActionInterpreter {
     const measureStarvation = this.#trial.purpose === "walk" ? null : await watchStarvation(run);
     const startMs = run.time.nowMs();
     const keys = await probeKeys(run, timeoutMs, (_, wait) => this.#wait({ ...wait, isRecovery }));
+    // A wait that is cut short measures no failover, but its probes may have had their whole time.
+    const ms = Math.floor(run.time.nowMs() - startMs);
+    if (signal.aborted && timeline.open.length > 0 && ms > run.test.timeoutMs) {
+      history.record("last-keys", { kind: "write", blocked: keys.blocked, ms });
+    }
     if (signal.aborted || tracker.hasFailed) return;
 
     if (timeline.open.length > 0) history.record("keys", keys);

@@ -17,6 +17,7 @@ import { COMPETING_CLIENTS, LONG_ABSENCE, listTraitsOfEffect } from "../core/tra
 import { listEffects, listFaults, type Trial } from "../core/trial.js";
 import { measureBaseline } from "./baseline.js";
 import { noteFailover } from "./failover.js";
+import { watchProcessorTime } from "./processor-time.js";
 import { readBack, readBackAll } from "./read-back.js";
 import { beginRun, connectClients, prepareRun, type Run, type RunInput } from "./run-context.js";
 import { awaitFirstService, runTrial } from "./run-trial.js";
@@ -55,6 +56,7 @@ export async function runTrials(input: RunInput, measure = measureBaseline): Pro
     const noteStop = (): void => history.record("stopping", null);
     input.signal.addEventListener("abort", noteStop, { signal: watching.signal });
     watchLag(run, watching.signal);
+    watchProcessorTime(run, watching.signal);
     watchLeader(run, watching.signal);
     if (hold) await hold.begin(run);
 
@@ -103,7 +105,7 @@ async function runFromSource(run: Run, source: TrialSource): Promise<void> {
     next = await source.next(ended);
 
     if (next !== null && defersReadBack) {
-      const isRead = ended.canGoOn && (await readBack(run, trial));
+      const isRead = ended.canGoOn && (await readBack(run, trial, ended.outcome));
       if (!isRead || run.endTrials.aborted) break;
     }
   }
@@ -128,7 +130,8 @@ async function runNext(run: Run, next: NextTrial, done: Trial[]): Promise<EndedT
   run.onTrials?.(done);
 
   const failover = await noteFailover(run, trial, outcome);
-  const canGoOn = outcome.hasRecovered && (defersReadBack === true || (await readBack(run, trial)));
+  const canGoOn =
+    outcome.hasRecovered && (defersReadBack === true || (await readBack(run, trial, outcome)));
   const effects = listEffects(outcome.effective);
   return { trial, outcome, effects, traits: listTraits(run, done), failover, canGoOn };
 }

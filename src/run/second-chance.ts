@@ -22,7 +22,7 @@ export async function runWithSecondChance(
   const outcome = await (givesUpEarly ? tryFirstTakeover : runTrial)(run, trial);
   const stuck = findBlocked(trial, outcome);
   const hasMissed = outcome.hasRecovered && (stuck !== undefined || hasMissedAim(run, trial));
-  if (!hasMissed || !(await readBack(run, trial))) return outcome;
+  if (!hasMissed || !(await readBack(run, trial, outcome))) return outcome;
 
   if (stuck) {
     run.observer.note(

@@ -1,12 +1,9 @@
-/**
- * Flags of V8 for code that runs only briefly, as that of a test does. Optimizing such code takes a
- * quarter of its processor time, and is not repaid.
- */
+/** Flags of V8 for code that runs only briefly, as that of a test does. */
 
-/** `budget` is the bytecode that a function runs before it is optimized. Only Node.js 20 has that flag. */
-const listFlags = (budget: number): readonly string[] => [
-  ...(process.versions.node.startsWith("20.") ? [`--interrupt-budget=${budget}`] : []),
-  "--no-turbo-inlining",
+import { listCompilerFlags } from "../../src/core/compiler-flags.js";
+
+const listFlags = (budget?: number): readonly string[] => [
+  ...listCompilerFlags(budget),
   // The parser of HTTP is one huge function of WebAssembly.
   "--no-wasm-tier-up",
   "--no-wasm-dynamic-tiering",
@@ -14,7 +11,7 @@ const listFlags = (budget: number): readonly string[] => [
 
 /** A worker of vitest runs for minutes, and so gains more from optimized code than a command does. */
 export const FLAGS_OF_WORKERS = listFlags(300_000);
-const FLAGS_OF_PROGRAMS = listFlags(2_000_000);
+const FLAGS_OF_PROGRAMS = listFlags();
 
 /** Once a flag has changed, Node.js compiles its own modules anew, so a program loads those first. */
 const AFTER_START_MS = 300;

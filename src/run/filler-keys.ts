@@ -1,0 +1,45 @@
+/**
+ * The keys that a walk writes only so that a node needs a snapshot. To read each of them at each node would
+ * take most of what a pass costs.
+ */
+
+import { maxBy, range } from "es-toolkit";
+import type { Outage } from "../../checker/run/outages.js";
+import { homeOfThread } from "../core/client.js";
+import { MANY_WRITES } from "../plan/walk.js";
+import type { Generator } from "../workload/generator.js";
+import { onThreadSet } from "../workload/threads.js";
+import type { Run } from "./run-context.js";
+
+/** The first and the last keys of a walk are those that its other steps have met. */
+const KEYS_AT_EACH_END = 50;
+
+/**
+ * Those keys of the latest walk for which a single read is enough. That holds only where every read must be
+ * fresh, so that it proves a loss by itself.
+ */
+export function listFillerKeys({ test, workload, tracker }: Run): readonly string[] {
+  const keys = [...tracker.recentKeys];
+  const isFresh = test.expectedChecks.includes("linearizable") && workload.walk !== undefined;
+  const hasFilled = keys.length > MANY_WRITES + 2 * KEYS_AT_EACH_END;
+  return isFresh && hasFilled ? keys.slice(KEYS_AT_EACH_END, -KEYS_AT_EACH_END) : [];
+}
+
+/**
+ * Reads each key once, at the node that has missed them. It has them from the snapshot of another node, and
+ * has since written and loaded its own. If it has no clients, the other nodes share the keys.
+ *
+ * @param outages those of the walk
+ */
+export function readFillerKeys(
+  { workload, parameters, threads, clients }: Run,
+  keys: readonly string[],
+  outages: readonly Outage[],
+): Generator {
+  const [behind] = maxBy(outages, ({ from, to }) => to - from)?.nodes ?? [];
+  const own = range(threads.count).filter((one) => homeOfThread(clients.homes, one) === behind);
+
+  // Only registers have single requests for walks, and they have a read-back.
+  if (own.length === 0) return workload.readBack!(keys, { ...parameters, homes: 1 });
+  return onThreadSet(own, threads.count, workload.readBack!(keys, parameters));
+}
