@@ -14,6 +14,7 @@ import { isMismatchError } from "../history/outcome.js";
 import { finishSentence } from "../sentence.js";
 import type { Untested } from "../untested.js";
 import type { CheckResult } from "../verdict.js";
+import { type BlockedKeys, findBlockedKeys } from "./blocked-keys.js";
 import { excuseOnce, joinIfAny } from "./excuses.js";
 import { readCause } from "./exit-cause.js";
 import { blameMachine } from "./machine.js";
@@ -71,6 +72,8 @@ const NO_COVERAGE: Coverage = { trials: "", served: "", readBack: "", untested: 
 export interface CompletionDetails extends Coverage {
   /** The situations that the database went through; null if the run had no faults. */
   readonly reached: Reached | null;
+  /** Absent unless keys have stayed blocked while most nodes were there. */
+  readonly blocked?: BlockedKeys;
   /** Whether a takeover or another situation is all that a pass lacks. */
   readonly hasMissedAim: boolean;
   /** Set if all that a pass lacks is a power failure that reaches the files with the data. */
@@ -145,6 +148,7 @@ export function checkCompletion(
     excuses: joinIfAny(record?.excuses ?? []),
     details: {
       reached,
+      blocked: record === null ? undefined : findBlockedKeys(history, record),
       hasMissedAim: missedAim !== "",
       hasMissedData: (spared.length > 0 && reasons.length === 1) || undefined,
       interrupted,

@@ -14,6 +14,7 @@ import {
   type RunVerdict,
 } from "../../checker/judge.js";
 import type { WantedAssertion } from "../../checker/run/assertions.js";
+import type { BlockedKeys } from "../../checker/run/blocked-keys.js";
 import type { Untested } from "../../checker/run/completion.js";
 import type { Excuse } from "../../checker/run/excuses.js";
 import type { ServiceGap } from "../../checker/run/partial-service.js";
@@ -63,6 +64,8 @@ export interface Outline {
   readonly assertions?: readonly WantedAssertion[];
   /** For each kind of partial fault, the longest time without service. Absent if none was timed. */
   readonly serviceGaps?: readonly ServiceGap[];
+  /** Absent unless keys have stayed blocked while most nodes were there. */
+  readonly blocked?: BlockedKeys;
   /** For a search that passed: the number of its walks, and which defects they could well have missed. */
   readonly strength?: string;
   /** For a pass: the last reply of each action, by its name. Absent if it had none. */
@@ -107,6 +110,7 @@ export function outlineVerdict({ verdict, violations, config }: Diagnosed): Outl
     reached: findReached([verdict]),
     assertions: findDetails(verdicts, "assertions")?.wanted,
     serviceGaps: findDetails(verdicts, "service")?.gaps,
+    blocked: findDetails(verdicts, "completed")?.blocked,
     ...(status === "valid" ? outlinePass(verdict) : { untested: [] }),
   };
 }

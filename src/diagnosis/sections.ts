@@ -9,6 +9,7 @@ import { formatCount, formatList } from "../../checker/base/text.js";
 import { findDetails } from "../../checker/checks.js";
 import type { RunVerdict } from "../../checker/judge.js";
 import { describeAssertions } from "../../checker/run/assertions.js";
+import { describeBlockedKeys } from "../../checker/run/blocked-keys.js";
 import type { Untested } from "../../checker/run/completion.js";
 import { describeExcuse } from "../../checker/run/excuses.js";
 import { describeGaps } from "../../checker/run/partial-service.js";
@@ -204,6 +205,8 @@ function listMeasurements({ outline, run, verdict }: Result, detail: Detail): re
       statistics && isServing && summarizeAvailability(statistics),
       ...describeGaps(outline.serviceGaps),
     ),
+    // The figures of a single run have the waits of its keys.
+    ...line("blocked", !statistics && outline.blocked && describeBlockedKeys(outline.blocked)),
     ...line("assertions", describeAssertions(outline.assertions)),
     ...line("strength", outline.strength),
     ...line("actions", ...Object.values(outline.replies ?? {})),

@@ -48,6 +48,7 @@ const outlineSchema = z.object({
   serviceGaps: z
     .array(z.object({ during: z.string(), waitedMs: z.number(), isServed: z.boolean() }))
     .optional(),
+  blocked: z.object({ outages: count, keys: count, ms: z.number(), during: z.string() }).optional(),
   known: z.array(known.extend({ count, trials: count })).optional(),
 });
 

@@ -4,6 +4,7 @@ import { groupBy, isEqual, sortBy, sumBy, uniqBy } from "es-toolkit";
 import { formatCount, formatNumber } from "../../checker/base/text.js";
 import { findDetails } from "../../checker/checks.js";
 import { joinAssertions } from "../../checker/run/assertions.js";
+import { joinBlockedKeys } from "../../checker/run/blocked-keys.js";
 import { type Excuse, excuseOnce, joinIfAny } from "../../checker/run/excuses.js";
 import { findForm } from "../../checker/run/log-form.js";
 import { joinGaps } from "../../checker/run/partial-service.js";
@@ -179,6 +180,7 @@ export function joinClusters(
       reached,
       assertions: joinAssertions(outlines.flatMap((one) => one.assertions ?? [])),
       serviceGaps: joinGaps(outlines.flatMap((one) => one.serviceGaps ?? [])),
+      blocked: joinBlockedKeys(outlines.flatMap((one) => one.blocked ?? [])),
       scorecard: joinWorkloads(scored),
       untested: listGaps([...untested, ...gaps]),
       replies: Object.fromEntries(runs.flatMap((run) => Object.entries(run.outline.replies ?? {}))),
