@@ -26,7 +26,10 @@ export function ciCommand(): Command {
       "--only <text>",
       "run only the test, mix or trial with this name, or all whose names contain this text",
     )
-    .option("--for <time>", "how long each test searches", WALKING_TIME)
+    .option(
+      "--for <time>",
+      `the time limit of each search (default: ${WALKING_TIME}, and on until every mix has had its turn)`,
+    )
     .option("--runs <n>", "run every test n times", "1")
     .option("--jobs <n>", "clusters at once (default: as many as the machine has room for)")
     .option(

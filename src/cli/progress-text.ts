@@ -12,7 +12,7 @@ const MISSING_COLUMNS = 34;
 
 /** Such as `31 trials done, 9 clusters, 40 s left`. If a pass needs more time, it says how much, and for what. */
 export function describeSearch(progress: SearchProgress): string {
-  const { trials, defects, clusters, parked, leftMs, missing, overtime } = progress;
+  const { trials, defects, clusters, parked, leftMs, missing, mayOutlast, overtime } = progress;
   const found = defects === 0 ? "" : `, ${formatCount(defects, "defect")}`;
   const counts = `${formatCount(trials, "trial")} done${found}, ${formatCount(clusters, "cluster")}`;
   if (leftMs === Infinity) return counts;
@@ -20,7 +20,7 @@ export function describeSearch(progress: SearchProgress): string {
     const time = `${overtime.isLimit ? "up to" : "about"} ${formatRoughly(overtime.ms)} left`;
     return `${counts}, ${time} for ${abbreviateList(overtime.reasons, MISSING_COLUMNS - found.length - time.length)}`;
   }
-  if (leftMs > 0) return `${counts}, ${formatRoughly(leftMs)} left`;
+  if (leftMs > 0) return `${counts}, ${mayOutlast ? "at least " : ""}${formatRoughly(leftMs)} left`;
   if (missing.length > 0) {
     return `${counts}; missing: ${abbreviateList(missing, MISSING_COLUMNS - found.length)}`;
   }

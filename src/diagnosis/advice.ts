@@ -22,6 +22,8 @@ export const ADVICE = {
   "a-known-defect-was-in-the-way":
     "Give the known defect its trigger, so that the gate avoids it, or leave out the fault that it needs.",
   "the-run-was-interrupted": "Run it again, and let it finish.",
+  "the-time-was-too-short":
+    "Give the gate that time, or leave out --for, so that it goes on until it has all that a pass needs.",
   "the-run-did-not-finish":
     "Look for the cause in the errors and the logs of the report. If faults kept the database down, end them sooner. If it is slow, raise --time-limit, --timeout or --recovery-timeout.",
   "the-machine-was-too-busy":

@@ -1,6 +1,6 @@
 /** Tells the records of a search as one run. They may be those of one process, or of many parts. */
 
-import { partition } from "es-toolkit";
+import { partition, pick } from "es-toolkit";
 import { formatCount, formatList } from "../../checker/base/text.js";
 import { listUnpromised } from "../../checker/run/partial-service.js";
 import type { Remark } from "../../checker/run/run-record.js";
@@ -30,6 +30,7 @@ import { isOfReruns } from "../rerun/policy.js";
 import {
   judgeSearch,
   listLacks,
+  NO_TURN,
   type SearchShare,
   type SearchVerdict,
 } from "../search/evidence.js";
@@ -37,6 +38,7 @@ import { findUntestedPromise } from "../search/shares.js";
 import { describeKeptWalks } from "./kept-shares.js";
 import { addKnownDefects } from "./known-defects.js";
 import { describeStrength } from "./strength.js";
+import { explainLateEnd, explainShortTime, ShortTimeError } from "./time-limit.js";
 
 /** What a search is to show, as plain data. The file of results has it, so a merge needs no suite. */
 export interface SearchScope {
@@ -47,6 +49,8 @@ export interface SearchScope {
   readonly lacksOperators?: boolean;
   /** The defects that the suite accepts. Default: none. */
   readonly known?: readonly KnownDefect[];
+  /** The time of `--for`, if that is a limit. */
+  readonly limitMs?: number;
   /** Set if the search cannot pass, because it lacks a fault that the definition names. */
   readonly untestedPromise?: SearchVerdict["missing"];
 }
@@ -60,15 +64,11 @@ export function describeScope(
   const isUncounted =
     resolved.test.nodes.length > 1 && !resolved.database.support.faults.countsMessages;
   return {
-    shares: shares.map(({ name, mix, workload, subject, share, effects, count }) => ({
-      name,
-      mix,
-      workload,
-      subject,
-      share,
-      effects,
+    shares: shares.map((share) => ({
+      ...pick(share, ["name", "mix", "workload", "subject", "share", "effects"]),
+      ...pick(share, ["isSearch", "isOptional", "onlyMeasures", "usualMs"]),
       // JSON has no infinity.
-      count: count && Math.min(count, Number.MAX_SAFE_INTEGER),
+      count: share.count && Math.min(share.count, Number.MAX_SAFE_INTEGER),
     })),
     untested: isUncounted ? [...untested, UNCOUNTED_MESSAGES] : untested,
     untestedPromise: findUntestedPromise(resolved),
@@ -87,10 +87,14 @@ const GAIN_OF_OPERATORS =
   "`actions` and `previous` would test transfers, new members, snapshots and upgrades.";
 
 /** @param records those of the search, without reruns */
-export const judgeScope = (
-  { shares, known }: SearchScope,
+export function judgeScope(
+  { shares, known, limitMs }: SearchScope,
   records: readonly SearchRecord[],
-): SearchVerdict => judgeSearch(shares, records, acceptKnown(known));
+): SearchVerdict {
+  const verdict = judgeSearch(shares, records, acceptKnown(known));
+  if (limitMs === undefined || verdict.unexhausted === undefined) return verdict;
+  return { ...verdict, missing: explainShortTime(limitMs, verdict.unexhausted, shares, records) };
+}
 
 /** Whether one of the clusters on which the verdict rests has run, so that there is something to tell. */
 export function canConclude(scope: SearchScope, all: readonly SearchRecord[]): boolean {
@@ -117,14 +121,20 @@ export function concludeSearch(
 }
 
 /**
- * Tells what an interrupted search without a violation has seen. Unlike in a verdict, the clusters that
- * were stopped count too, because they have most of the walks.
+ * Tells what a search without a violation has seen when the user or its limit has stopped it. Unlike in a
+ * verdict, the clusters that were stopped count too, because they have most of the walks.
  *
  * @throws Error if no cluster has begun its history
  */
-export function concludeSoFar(scope: SearchScope, records: readonly SearchRecord[]): Conclusion {
+export function concludeSoFar(
+  scope: SearchScope,
+  records: readonly SearchRecord[],
+  ofLimit?: SearchVerdict["missing"],
+): Conclusion {
   const clusters = listEndedClusters(records).filter(({ summary }) => summary);
-  if (clusters.length === 0) throw new Error("no cluster had begun");
+  if (clusters.length === 0) {
+    throw ofLimit ? new ShortTimeError(ofLimit.because) : new Error("no cluster had begun");
+  }
 
   const { known = [] } = scope;
   const settled = keepSettled(records);
@@ -133,7 +143,7 @@ export function concludeSoFar(scope: SearchScope, records: readonly SearchRecord
   const because = judgeScope(scope, records).suspect?.because ?? "";
   const unknown = leaveUnknown(
     { ...joined, outline },
-    { because, nextStep: "the-run-was-interrupted" },
+    ofLimit ?? { because, nextStep: "the-run-was-interrupted" },
   );
   return addKnownDefects(unknown, known, listFailedRuns(records), listTrialRecords(settled));
 }
@@ -165,6 +175,7 @@ function joinSearch(
   });
   const replaced = clusters.filter((one) => !deciding.includes(one) && one !== verdict.suspect);
   const notes = [
+    ...explainLateEnd(scope.limitMs, records),
     ...describeKeptWalks(records),
     ...describeUndecided(replaced),
     ...(asOneRun.outline.notes ?? []),
@@ -187,19 +198,39 @@ function joinSearch(
     return { ...unknown, outline: { ...unknown.outline, untested } };
   }
 
-  const ofService = scope.shares.some(({ mix }) => mix === "partial")
-    ? listUnpromised(joined.outline.serviceGaps ?? [])
-    : [];
   const remarks =
-    verdict.status === "valid" ? [...ofService, ...scope.untested, ...verdict.untested] : [];
+    verdict.status === "valid"
+      ? [...listGapsOfService(scope, records, joined), ...scope.untested, ...verdict.untested]
+      : [];
+  const [withoutTurn, others] = partition(remarks, ({ why }) => why === NO_TURN);
   const untested = [
+    ...withoutTurn.map((one) => ({ ...one, what: [one.what], isLargest: true })),
     ...joined.outline.untested,
-    ...remarks.map((one) => ({ ...one, what: [one.what] })),
+    ...others.map((one) => ({ ...one, what: [one.what] })),
   ];
   const strength = verdict.status === "valid" ? describeStrength(records) : undefined;
   const gain = verdict.status === "valid" && scope.lacksOperators ? [GAIN_OF_OPERATORS] : [];
   const outline = { ...joined.outline, untested, strength, notes: [...notes, ...gain] };
   return { ...joined, status: verdict.status, because, outline };
+}
+
+const UNTIMED_SERVICE: Remark = {
+  what: "the service during partial faults",
+  why: "to time it, add --only partial",
+  isOptIn: true,
+};
+
+/** What a pass does not say about the faults of the mix `partial`, if the test has that. */
+function listGapsOfService(
+  { shares }: SearchScope,
+  records: readonly SearchRecord[],
+  { outline }: JoinedClusters,
+): readonly Remark[] {
+  const name = shares.find(({ mix }) => mix === "partial")?.name;
+  if (name === undefined) return [];
+
+  const hasRun = listTrialRecords(records).some(({ share }) => share === name);
+  return hasRun ? listUnpromised(outline.serviceGaps ?? []) : [UNTIMED_SERVICE];
 }
 
 /** Says which shares a search that has failed has not tried, because its time was over. */

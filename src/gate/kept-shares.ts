@@ -32,6 +32,7 @@ export function addKeptShares(
       share,
       count: walk.runs + Number(hasSlowCopy(walk.trials.at(-1)!)),
       effects: [],
+      isEssential: true,
       drawTest: (cluster) => buildWrittenTest(resolved, walk.trials, cluster),
       pickTrial: (number) => pickRun(walk, number),
     };

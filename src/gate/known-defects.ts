@@ -1,5 +1,6 @@
 /** Adds what has become of the known defects of a test to its result. */
 
+import { partition } from "es-toolkit";
 import { formatCount, formatList } from "../../checker/base/text.js";
 import type { KnownDefect } from "../core/traits.js";
 import { nameDefect } from "../diagnosis/defects.js";
@@ -8,6 +9,7 @@ import type { RunSummary } from "../record/cluster.js";
 import type { Conclusion } from "../record/summary.js";
 import { countKnown } from "../record/triggers.js";
 import { formatKeepCommand } from "../rerun/keep-walk.js";
+import { NO_TURN } from "../search/evidence.js";
 import type { SelectedSuite } from "./select-tests.js";
 
 /**
@@ -31,7 +33,8 @@ export function addKnownDefects(
     why: "they would count as known",
     isLargest: true,
   };
-  const untested = [hidden, ...outline.untested];
+  const [withoutTurn, others] = partition(outline.untested, ({ why }) => why === NO_TURN);
+  const untested = [...withoutTurn, hidden, ...others];
   const shown = known.filter(({ count }) => count > 0);
   if (shown.length === 0) return { ...conclusion, outline: { ...outline, untested } };
 

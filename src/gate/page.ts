@@ -77,7 +77,7 @@ export async function renderSuite(suite: FinishedSuite, dir: string): Promise<st
   const tests = sortResults(soFar ? [...results, soFar] : results).map(
     (result, i): ShownTest => ({
       result,
-      lanes: listLanes(selectSearches(suite, result)),
+      lanes: listLanes(selectSearches(suite, result), result === soFar),
       id: `test-${i}`,
       pageDir: dir,
       renderHeading: (title) => (isSingle ? html`<h2>${title}</h2>` : html`<h3>${title}</h3>`),

@@ -6,27 +6,32 @@
 
 import type { KnownDefect } from "../core/traits.js";
 import { acceptKnown } from "../record/known.js";
+import { listTrialRecords } from "../record/records.js";
 import { isNeeded } from "../record/trial.js";
 import { groupFailures } from "../record/triggers.js";
 import { selectClusters, weighRecords } from "../record/weigh.js";
 import { listLacks, nameLack, waive } from "../search/evidence.js";
-import { USUAL_TRIAL_MS } from "../search/next-job.js";
-import { findOvertime } from "../search/overtime.js";
+import { TRIAL_MIN_MS, USUAL_TRIAL_MS } from "../search/next-job.js";
+import { findLongestWait } from "../search/overtime.js";
 import {
   countProgress,
   findTimeLeft,
+  findTrialTime,
   type Policy,
   type SearchProgress,
   type SearchState,
 } from "../search/policy.js";
 import { createJob, describeShares, type SharePlan } from "../search/share-jobs.js";
 import { chooseJobAround } from "./go-around.js";
+import { findEndOfSteps, STOP_MS } from "./time-limit.js";
 
 export interface GatePlan extends SharePlan {
   /** Whether each cluster is the only one that the database can have. Default: no. */
   readonly isAttached?: boolean;
   /** As `goesOn` of `ShareState`. Default: no. */
   readonly isCampaign?: boolean;
+  /** Whether `forMs` is a limit, which only a cluster that seems to hang may exceed. Default: no. */
+  readonly isLimited?: boolean;
   /** The defects that the suite accepts. Default: none. */
   readonly known?: readonly KnownDefect[];
 }
@@ -35,11 +40,27 @@ export interface GatePlan extends SharePlan {
 const OVERTIME_SHARE = 1 / 4;
 
 /** The time until a gate ends whatever its clusters do. It is infinite while the gate may still pass. */
-function findOvertimeLeft({ forMs, known }: GatePlan, state: SearchState): number {
+function findOvertimeLeft({ forMs, known, isLimited }: GatePlan, state: SearchState): number {
   const failed = selectClusters(weighRecords(state.records, acceptKnown(known)), "failed");
-  const endMs = forMs + Math.max(USUAL_TRIAL_MS, OVERTIME_SHARE * forMs);
-  return failed.length === 0 ? Infinity : findTimeLeft(state, endMs);
+  const overtimeMs = isLimited ? STOP_MS : Math.max(USUAL_TRIAL_MS, OVERTIME_SHARE * forMs);
+  return failed.length === 0 ? Infinity : findTimeLeft(state, forMs + overtimeMs);
 }
+
+/** A store that is slow to recover must end even its drawn walks before the limit. */
+function fitToLimit(plan: GatePlan, { records }: SearchState): GatePlan {
+  if (!plan.isLimited) return plan;
+  const stepsEndMs = findEndOfSteps(plan.forMs, records);
+  return { ...plan, forMs: Math.min(plan.forMs, stepsEndMs), stepsEndMs };
+}
+
+/**
+ * Whether the cluster has had a walk that no pass does without. An optional one may still be read back
+ * when the limit stops its cluster, none of whose trials would then count.
+ */
+const hasEssentialTrial = ({ records, asking }: SearchState): boolean =>
+  listTrialRecords(records).some(
+    (trial) => trial.cluster === asking?.number && isNeeded(trial) && !trial.endsInTime,
+  );
 
 export const createGatePolicy = (plan: GatePlan): Policy => ({
   next(state) {
@@ -47,19 +68,25 @@ export const createGatePolicy = (plan: GatePlan): Policy => ({
     if (state.hasViolation && plan.isAttached) return null;
     if (findOvertimeLeft(plan, state) === 0) return null;
 
+    const fitted = fitToLimit(plan, state);
+    if (findTrialTime(state, fitted.stepsEndMs ?? Infinity) < TRIAL_MIN_MS) return null;
+
     const { shares, known = [], isCampaign: goesOn } = plan;
     const judge = acceptKnown(known);
     const label = chooseJobAround(
-      { ...describeShares(plan, state), shares, judge, goesOn },
+      { ...describeShares(fitted, state), shares, judge, goesOn },
       state.asking,
       known,
     );
-    return label && createJob(label, plan, state);
+    if (label === null || (label.endsInTime && hasEssentialTrial(state))) return null;
+    return createJob(label, fitted, state);
   },
 
-  isObsolete({ suspected, waitLeftMs = 0 }, state) {
+  isObsolete({ suspected, waitLeftMs = 0, wasSuspected }, state) {
     if (findTimeLeft(state, plan.forMs) > 0) return false;
     if (findOvertimeLeft(plan, state) <= waitLeftMs) return true;
+    const isPastLimit = plan.isLimited && findTimeLeft(state, plan.forMs + STOP_MS) === 0;
+    if (isPastLimit && !wasSuspected) return true;
 
     // Nothing that its clusters could still show would let a failed campaign pass. A gate waits only
     // for a limit that could prove a further defect.
@@ -82,15 +109,13 @@ export function describeProgress(plan: GatePlan, state: SearchState): SearchProg
     missing: [...new Set(lacks.map(nameLack))],
   };
 
+  // How long the missing walks take depends on the store, the machine and their luck, so no time is
+  // announced for them. Only a wait has a limit.
   const hasFailed = progress.defects > 0;
-  // After a failure, only the first trial of each share is still due.
-  const due = lacks.filter((lack) => !hasFailed || (lack.kind === "situation" && lack.isUntouched));
-  const lacking = shares.filter(({ name }) => due.some(({ share }) => share === name));
-  const overtime = findOvertime({ all: shares, lacking }, state, progress.leftMs);
-  if (overtime === undefined) return progress;
-  const ms = Math.min(overtime.ms, findOvertimeLeft(plan, state));
-  return {
-    ...progress,
-    overtime: hasFailed ? { ...overtime, ms, reasons: ["more defects"] } : overtime,
-  };
+  const mayOutlast = lacks.length > 0 && !hasFailed && !plan.isLimited;
+  const wait = progress.leftMs === 0 ? findLongestWait(state) : undefined;
+  if (wait === undefined) return { ...progress, ...(mayOutlast && { mayOutlast }) };
+
+  const ms = Math.min(wait.ms, findOvertimeLeft(plan, state));
+  return { ...progress, overtime: hasFailed ? { ...wait, ms, reasons: ["more defects"] } : wait };
 }

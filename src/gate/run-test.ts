@@ -59,6 +59,8 @@ import {
   shouldRetry,
   type TestResult,
 } from "./test-result.js";
+import { ShortTimeError } from "./time-limit.js";
+import { arrangeTurns } from "./turns.js";
 import { addReruns, leaveOutReruns } from "./with-reruns.js";
 
 export interface TestControls extends Pick<SearchOptions, "out" | "failFast" | "observer"> {
@@ -111,7 +113,8 @@ export async function runTest(
   const flaky = outcome === "pass" && attempts.length > 1;
   const { name, expected, expect } = test;
   const result: TestResult = { name, index, expected, expect, outcome, because, flaky, attempts };
-  if (hasEnded && !isOpen) context.append({ kind: "result", result });
+  const isSoFar = !hasEnded || isOpen;
+  context.append({ kind: "result", result, ...(isSoFar && { isSoFar }) });
   return { result, hasEnded };
 }
 
@@ -156,6 +159,11 @@ async function runAttempt(selected: AttemptPlan, context: TestContext): Promise<
       tookMs: took(),
     };
   } catch (error) {
+    if (error instanceof ShortTimeError) {
+      const attempt = describeFailedAttempt(error.message, command, "the-time-was-too-short");
+      return { ...attempt, seed, tookMs: took() };
+    }
+
     // A mistake of the user, such as a definition that does not fit its store, ends the suite,
     // unless that would discard its results.
     const { results } = context;
@@ -191,11 +199,19 @@ async function search(
     : { subjects: [], untested: [] };
   // A test that is meant to fail does so by itself, and one proof of that is enough.
   const own = subjects.filter(({ prefix }) => expected === "valid" || prefix === "");
-  const shares = addKeptShares(joinShares(own, drawn), kept, seed);
+  const { forMs, isLimited = false } = selected;
+  const shares = arrangeTurns(addKeptShares(joinShares(own, drawn), kept, seed), {
+    isLimited,
+    seed,
+  });
   const out = join(context.dir, CLUSTERS_DIR);
   mkdirSync(out, { recursive: true });
 
-  const scope = { ...describeScope(resolved, shares, untested), known };
+  const scope = {
+    ...describeScope(resolved, shares, untested),
+    known,
+    ...(isLimited && { limitMs: forMs }),
+  };
   context.append({ kind: "search", test: test.name, seed, attempt, scope });
 
   const onRecord = (record: SearchRecord): void => {
@@ -214,7 +230,8 @@ async function search(
 
   const plan: GatePlan = {
     shares,
-    forMs: selected.forMs,
+    forMs,
+    isLimited,
     failFast: context.failFast || expected === "invalid",
     isAttached: resolved.test.database.isAttached,
     isCampaign: selected.campaign !== undefined,
@@ -260,6 +277,9 @@ async function search(
   const hasResults = listTrialRecords(records).length > 0 && canConclude(scope, records);
   if (mistake !== null && verdict.status === "unknown" && !hasResults) throw mistake;
   if (context.signal.aborted && verdict.status !== "invalid") return concludeSoFar(scope, searched);
+  if (verdict.missing?.nextStep === "the-time-was-too-short" && !canConclude(scope, searched)) {
+    return concludeSoFar(scope, searched, verdict.missing);
+  }
 
   const conclusion = concludeSearch(scope, records, defects.listBaselines(records));
   return makesReruns ? addUntried(conclusion, scope, searched) : conclusion;

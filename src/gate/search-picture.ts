@@ -6,7 +6,12 @@ import { countEach } from "../../checker/base/lists.js";
 import { formatCount, formatNumber } from "../../checker/base/text.js";
 import { MIX_MEANINGS } from "../plan/mix-meanings.js";
 import type { ClusterRecord } from "../record/cluster.js";
-import { listClusterRecords, listTrialRecords, type SearchRecord } from "../record/records.js";
+import {
+  listClusterRecords,
+  listEndedClusters,
+  listTrialRecords,
+  type SearchRecord,
+} from "../record/records.js";
 import type { TrialRecord } from "../record/trial.js";
 import { type Html, html } from "../report/chart/html.js";
 import { CHART_CONFIG, renderChart } from "../report/chart/svg-chart.js";
@@ -38,11 +43,14 @@ export interface Lane extends Span {
 /** The mix of all trials that repeat a defect. */
 export const RERUNS = "reruns";
 
-/** Lists the clusters of each part in the order in which they started. */
-export function listLanes(parts: readonly PartRecords[]): readonly Lane[] {
+/**
+ * Lists the clusters of each part in the order in which they started. Those that were stopped count only in
+ * the result so far of a test that was interrupted.
+ */
+export function listLanes(parts: readonly PartRecords[], isSoFar = false): readonly Lane[] {
   return parts.flatMap((search) => {
     const trials = groupBy(listTrialRecords(search.records), ({ cluster }) => cluster);
-    return listClusterRecords(search.records)
+    return (isSoFar ? listEndedClusters : listClusterRecords)(search.records)
       .toSorted((a, b) => a.cluster - b.cluster)
       .map((cluster) => describeLane(cluster, trials[cluster.cluster] ?? [], search));
   });

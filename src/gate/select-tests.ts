@@ -55,6 +55,8 @@ export interface SelectedSuite {
   readonly jobs: number | null;
   /** How long each search draws trials. */
   readonly forMs: number;
+  /** Whether that time is a limit. Default: what a pass needs goes on after it. */
+  readonly isLimited?: boolean;
   /** Null if the work is not divided. A part continues its unfinished results. */
   readonly part: Part | null;
   /** The options that all parts must have in common, as words. */
@@ -121,6 +123,7 @@ export async function selectSuite(
     repeatsFailed: repeat > 1,
     jobs,
     forMs,
+    isLimited: flags.for !== undefined && forMs > 0,
     part,
     options: [`--for ${forMs}ms --runs ${repeat}`],
     overrides: Object.entries(overrides).map(

@@ -18,8 +18,14 @@ interface SearchStart {
 /** A record, with the name of its test and the seed of that test's attempt. */
 type TestRecord = SearchRecord & { readonly test: string; readonly seed: number };
 
-export type SuiteLine =
-  SearchStart | TestRecord | { readonly kind: "result"; readonly result: TestResult };
+interface ResultLine {
+  readonly kind: "result";
+  readonly result: TestResult;
+  /** Set if the test was interrupted. A process that goes on with it appends another result. */
+  readonly isSoFar?: boolean;
+}
+
+export type SuiteLine = SearchStart | TestRecord | ResultLine;
 
 /** The search of one attempt at a test. */
 export interface RecordedSearch extends Pick<SearchStart, "test" | "seed" | "scope"> {
@@ -43,7 +49,7 @@ export function readSuiteFile(dir: string): SuiteFile | null {
 }
 
 export function interpretLines(file: ResultsFile<SuiteLine>): SuiteFile {
-  const { lines } = file;
+  const lines = file.lines.filter((line) => line.kind !== "result" || !line.isSoFar);
   return {
     ...file,
     records: lines.filter(isRecord),

@@ -124,6 +124,8 @@ export function shouldRetry(
 ): boolean {
   const last = attempts.at(-1);
   if (last === undefined || last.outcome === "pass" || attempts.length > test.retries) return false;
+  // Another try would have the same time, and exceed the limit.
+  if ((last.outline ?? last).nextStep === "the-time-was-too-short") return false;
   if (last.outcome === "unknown") return test.unknown === "retry";
   return test.expected === "valid" && last.dir !== null && last.verdict !== "invalid";
 }

@@ -16,7 +16,7 @@ import { nameScores, type Scored } from "./scores.js";
 export interface RunSuiteOptions extends CallOptions {
   /** Runs only the test, mix or trial with this name, or all whose names contain this text. */
   readonly only?: string;
-  /** How long each test searches. Default: "1m". */
+  /** The time limit of each search. Default: a minute, and on until every mix has had its turn. */
   readonly for?: Duration;
   /** How often every test runs. Default: 1. */
   readonly runs?: number;

@@ -83,6 +83,7 @@ interface Allowed {
   readonly hasFiles: boolean;
   readonly hasRegisters: boolean;
   readonly hasEdgeCases: boolean;
+  readonly promisesService: boolean;
   /**
    * Whether a step of many writes may lead to a snapshot. The definition says so, or a campaign has
    * drawn the settings.
@@ -113,8 +114,15 @@ export interface Mix {
   readonly neededSteps?: readonly number[];
   /** Set if each node has its turn in each step, so that the leader is among them. */
   readonly isForEachNode?: true;
-  /** Set if a drawn walk mostly has all that a pass needs, so that a gate tries one first. */
-  readonly isDrawnFirst?: true;
+  /**
+   * Set if its drawn walks are among those that get half of a gate. All other walks share the other half.
+   * Give it to a further mix only if `npm run bench:gate` gets no worse.
+   */
+  readonly isSearch?: true;
+  /** Whether it tests a promise of the definition, so that no time limit lets a pass do without it. */
+  readonly isPromised?: (allowed: Allowed) => boolean;
+  /** Set if its walks can fail a gate only for such a promise, so that no pass needs one otherwise. */
+  readonly measures?: true;
   /** The faults whose effect a pass needs, if the test has them. */
   readonly effects?: (allowed: Allowed) => readonly string[];
 }
@@ -204,7 +212,7 @@ export const MIXES = {
   // Elections and commits. It stops no process, and mostly cuts between two messages, so it tries
   // the most orders of outages. Each absent node gets writes, so that the logs differ.
   quick: {
-    share: 3,
+    share: 5,
     isAllowed: ({ countsMessages, hasFailover }) => countsMessages && hasFailover,
     steps: times(10, {
       way: ["cut off"],
@@ -221,11 +229,11 @@ export const MIXES = {
       steps: times(2, { way: ["cut off"], until: ["messages after a write"] }),
     },
     neededSteps: [0, 1],
-    isDrawnFirst: true,
+    isSearch: true,
   },
   // Restarts and leases. Most of its cuts only hold messages, since TCP is slow to go on after a loss.
   usual: {
-    share: 2,
+    share: 3,
     isAllowed: hasOutages,
     steps: times(10, { dropsPackets: [false, false, false, true] }),
     isSwarm: true,
@@ -234,12 +242,12 @@ export const MIXES = {
       steps: times(2, { way: ["cut off", "paused and cut off"], until: ["write"] }),
     },
     neededSteps: [0, 1],
-    isDrawnFirst: true,
+    isSearch: true,
     effects: () => ["partition", "kill", "pause", "delay"],
   },
   // Races, reads at a lagging node, writes that are sent twice or half done, and logs that are buffered.
   busy: {
-    share: 2,
+    share: 1.5,
     isAllowed: () => true,
     steps: [
       ...times<Partial<Lists>>(4, {
@@ -271,9 +279,9 @@ export const MIXES = {
       ],
     },
     neededSteps: [0, 1],
+    isSearch: true,
   },
   // Faults after which a leader may stay in office, although the others would do better without it.
-  // Its walk takes long, so it begins early.
   partial: {
     share: 0.25,
     isAllowed: ({ faults, hasFailover, hasSpareNode }) =>
@@ -289,6 +297,8 @@ export const MIXES = {
       reads: [0],
     })),
     isForEachNode: true,
+    isPromised: ({ promisesService }) => promisesService,
+    measures: true,
   },
   // Snapshots and compaction. The node that has caught up gets a chance to lead.
   bulk: {
@@ -320,7 +330,7 @@ export const MIXES = {
   },
   // Requests that a store repeats after its own timeout. Each node in turn is left without a majority.
   waiting: {
-    share: 2,
+    share: 1,
     isAllowed: ({ hasPatientClients, faults }) =>
       hasPatientClients && (faults.includes("pause") || faults.includes("partition")),
     steps: times(3, {
@@ -351,6 +361,7 @@ export const MIXES = {
       { ...TORN, isBusy: [true] },
     ].flatMap((torn) => [{ ...POWER_OF_ALL, way: ["cut off"] as const }, POWER_OF_ALL, torn]),
     neededSteps: [0, 1, 2],
+    isPromised: () => true,
     effects: () => [POWER_FAILURE],
   },
   // The order of writes and syncs.
@@ -386,6 +397,7 @@ export const MIXES = {
         RESTART_ALL,
       ]),
     },
+    isPromised: () => true,
     effects: () => [FAILED_SYNC],
   },
   // A node with damaged files must not vote or answer as if it had all that it has acknowledged. It
@@ -401,6 +413,7 @@ export const MIXES = {
       ABSENCE,
       READ_BACK,
     ],
+    isPromised: () => true,
   },
   // What an action or an upgrade has done to the files shows only after a restart.
   operations: {
@@ -423,7 +436,7 @@ export const MIXES = {
       },
     ],
     neededSteps: [-1],
-    isDrawnFirst: true,
+    isSearch: true,
     effects: ({ operations }) => operations,
   },
   // Changes of members. A removed node restarts with its files, and is removed again while it joins. Then
@@ -508,6 +521,7 @@ function findAllowed(input: PlanInput, cast = createCast(input, { leader: null }
     hasFiles,
     hasRegisters,
     hasEdgeCases: hasRegisters && support.hasEdgeCases === true,
+    promisesService: tolerance.serviceWithinMs !== undefined,
     hasEarlySnapshots:
       (tolerance.writesUntilSnapshot ?? Infinity) <= MANY_WRITES ||
       (!simulated && nemesis.random === true),
@@ -581,8 +595,12 @@ function restrict(lists: Lists, input: PlanInput, allowed: Allowed): Lists {
 }
 
 /** A mix that a test can have. */
-export interface AllowedMix extends Pick<Mix, "share" | "isDrawnFirst"> {
+export interface AllowedMix extends Pick<Mix, "share" | "isSearch"> {
   readonly name: MixName;
+  /** Whether every pass needs its walk, however short the time is. */
+  readonly isEssential: boolean;
+  /** Whether no pass needs its walk. */
+  readonly onlyMeasures: boolean;
   /** Whether a few of its steps are enough for what a pass needs. */
   readonly hasShortWalk: boolean;
   /** The situation that a pass needs from it, if the test can bring that about. */
@@ -602,11 +620,13 @@ export function listMixes(input: PlanInput): readonly AllowedMix[] {
 
   return Object.entries<Mix>(MIXES)
     .filter(([, mix]) => mix.isAllowed(allowed))
-    .map(([name, { share, aim, neededSteps, isDrawnFirst, effects }]) => ({
+    .map(([name, { share, aim, neededSteps, isSearch, isPromised, measures, effects }]) => ({
       // The table above has no other keys.
       name: name as MixName,
       share,
-      isDrawnFirst,
+      isSearch,
+      isEssential: isPromised?.(allowed) === true,
+      onlyMeasures: measures === true && isPromised?.(allowed) !== true,
       // Each node is upgraded in a step of its own.
       hasShortWalk: neededSteps !== undefined && !allowed.faults.includes("upgrade"),
       situation: aim && canAim(aim.steps) ? aim.situation : undefined,

@@ -60,7 +60,8 @@ export interface TrialRequest extends Omit<WalkRequest, "mix" | "isAimed"> {
 
 type DrawRequest = Omit<TrialRequest, "purpose"> & Pick<WalkRequest, "isAimed">;
 
-export interface Share extends Partial<Pick<AllowedMix, "hasShortWalk" | "isDrawnFirst">> {
+export interface Share
+  extends Partial<Pick<AllowedMix, "hasShortWalk" | "isSearch" | "isEssential" | "onlyMeasures">> {
   readonly name: string;
   /** Its part of the clusters' time, compared with the others. With 0 it runs only what a pass needs. */
   readonly share: number;
@@ -92,13 +93,13 @@ export function listShares(input: PlanInput): readonly Share[] {
   const shareWalk = (name: string, build: typeof buildTakeovers): readonly Share[] => {
     if (build(input, createCast(input, { leader: null })) === null) return [];
     const draw: Share["draw"] = (cast, { isRepeated }) => build(input, cast, isRepeated)!;
-    return [{ name, share: 0, situation: "all-served", effects: [], draw }];
+    const isEssential = name === TAKEOVERS;
+    return [{ name, share: 0, situation: "all-served", effects: [], isEssential, draw }];
   };
   const ofSteps = mixes.flatMap(({ effects }) => effects);
   const all = [
     ...shareWalk(TAKEOVERS, buildTakeovers),
     ...mixes,
-    // It comes late, when the failover has been measured.
     ...shareWalk(LOSSES, buildLosses),
     ...shareLoad(input, ofSteps),
   ];
@@ -108,7 +109,9 @@ export function listShares(input: PlanInput): readonly Share[] {
   const isWanted = ({ name }: Share): boolean =>
     wanted.length === 0 ||
     wanted.some((one) => one === name || one === "all" || (one === WALK && name !== LOAD));
-  return all.filter((share) => isWanted(share) && !names.includes(EXCLUSION + share.name));
+  const chosen = all.filter((share) => isWanted(share) && !names.includes(EXCLUSION + share.name));
+  // A measurement that is all that the test asks for is needed like any other walk.
+  return chosen.length === 1 ? [{ ...chosen[0]!, onlyMeasures: false }] : chosen;
 }
 
 /** The faults of a kind that have a name of their own, with the words of a setting that draw them. */
@@ -181,7 +184,15 @@ function shareLoad(input: PlanInput, ofSteps: readonly string[]): readonly Share
     const trial = drawFaults(cast, request);
     return { ...trial, actions: [load, ...trial.actions] };
   };
-  return [{ name: LOAD, share: hasRegisters ? 1 : 4, effects, draw }];
+  return [
+    {
+      name: LOAD,
+      share: hasRegisters ? 1 : 4,
+      effects,
+      isSearch: !hasRegisters || undefined,
+      draw,
+    },
+  ];
 }
 
 /** Draws a trial of a share. Only one that can count for a pass is checked for the situation of the share. */

@@ -29,6 +29,8 @@ export interface TrialRecord extends JobLabel, Omit<TrialReport, "isLast"> {
   readonly group?: number;
   /** How long it took, with its read-back. */
   readonly tookMs: number;
+  /** The processor time of its nodes. Absent if they do not run on this machine. */
+  readonly processorMs?: number;
   /** For how long the search had run when it ended. */
   readonly endedMs?: number;
   /** The name of the folder of its cluster. */

@@ -44,6 +44,8 @@ export async function noteFailover(
   }
 
   const stuck = findBlocked(trial, outcome);
+  // The outage in which the time has ended may have been the only one that needed a takeover.
+  if (stuck === undefined && outcome.isCut) return undefined;
   // Keys that stay blocked where the trial needs no takeover say nothing about the time of one.
   const isServed = outages.every(({ keys }) => keys.blocked.length === 0);
   if (stuck === undefined && !(measuresFailover(trial) && (isServed || needsTakeover(trial)))) {

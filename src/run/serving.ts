@@ -63,7 +63,8 @@ export interface ServiceWait extends Wait {
 }
 
 /** A quick failover does not make a restart any quicker. */
-const findParkingMs = (run: Run): number => ELECTIONS * Math.max(FAILOVER_MS, findFailoverMs(run));
+export const findParkingMs = (failoverMs: number): number =>
+  ELECTIONS * Math.max(FAILOVER_MS, failoverMs);
 
 /**
  * Waits like `waitFor`, and parks the cluster if nothing progresses for a few failovers. If the wait had
@@ -98,7 +99,7 @@ export async function awaitServed(
     const seen = await wait.poll();
     if (seen !== false) quietSinceMs = time.nowMs();
     const quietMs = time.nowMs() - quietSinceMs;
-    if (isParked || tracker.hasFailed || quietMs < findParkingMs(run)) return seen;
+    if (isParked || tracker.hasFailed || quietMs < findParkingMs(findFailoverMs(run))) return seen;
 
     const why = await explain();
     quietSinceMs = time.nowMs();
@@ -269,7 +270,7 @@ export async function tryReadsAndWrites(run: Run, hasNoWrites = false): Promise<
   // The clients may be served first, and reads may hang again before the probes arrive.
   const hasResumed = stillLost.length < reads.length || succeeded.operations > atFirst;
   if (hasNoWrites && wasStuck && hasResumed && !run.signal.aborted) {
-    const waitedMs = findParkingMs(run);
+    const waitedMs = findParkingMs(findFailoverMs(run));
     run.history.record("unrecovered", { lost: reads, waitedMs, endedByWrite: true });
     return "";
   }
@@ -360,7 +361,7 @@ export async function restartIfStuck(run: Run, restart: () => Promise<void>): Pr
   const { waitedMs } = await awaitServed(run, {
     what: "the nodes to serve after a restart",
     describe: () => countMissing(1, [describeFailures(lost)]),
-    timeoutMs: () => findParkingMs(run),
+    timeoutMs: () => findParkingMs(findFailoverMs(run)),
     pauseMs: () => PAUSE_MS,
     async poll() {
       lost = await listLost();

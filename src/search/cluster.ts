@@ -44,13 +44,19 @@ export interface Cluster {
   readonly slot: Slot;
   /** The job that it runs, or starts for. Null if it is about to end. */
   job: Job | null;
+  /** The job with another subject for which it ends. It keeps that claim until the next cluster has started for it. */
+  successor?: Job;
   /** When that job began. Null while the cluster starts. */
   jobBeganMs: number | null;
+  /** The processor time of its nodes so far, and when that job began. Absent until they have reported any. */
+  processor?: { readonly ms: number; readonly atJobMs: number };
   neighbours: number;
   /** Its successful operations, when their number last grew, and how long after that it was last seen. */
   served: { readonly count: number; readonly atMs: number; readonly silentMs: number };
   /** Set while its trial only waits for the database: the defect that this may prove, and when its limit is over. */
   wait: { readonly suspected?: string; readonly endsMs?: number } | null;
+  /** Whether it has ever had such a wait for a hang or a divergence. */
+  wasSuspected?: boolean;
   place: ClusterState["place"];
   /** Its run directory, once it has one. */
   dir?: string;
@@ -69,14 +75,20 @@ export const describeCluster = (cluster: Cluster, nowMs: number): ClusterState =
   number: cluster.number,
   subject: cluster.first.subject,
   group: cluster.first.group,
-  job: cluster.job?.label ?? null,
+  job: (cluster.job ?? cluster.successor)?.label ?? null,
   tookMs: nowMs - (cluster.jobBeganMs ?? cluster.startedMs),
+  processorMs: measureJob(cluster),
   isStarting: cluster.jobBeganMs === null,
   isParked: cluster.wait !== null,
   suspected: cluster.wait?.suspected,
   waitLeftMs: cluster.wait ? Math.max(0, (cluster.wait.endsMs ?? 0) - nowMs) : undefined,
+  wasSuspected: cluster.wasSuspected,
   place: cluster.place,
 });
+
+/** The processor time that the nodes have used for the present job. */
+export const measureJob = ({ processor }: Cluster): number | undefined =>
+  processor && Math.round(processor.ms - processor.atJobMs);
 
 /** A run does not know whether its search has parked it. */
 export function nameTrialEnd(reported: TrialEnd, { wait }: Cluster): TrialEnd {

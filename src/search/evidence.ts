@@ -19,7 +19,14 @@ import {
 
 /** What the search knows about a share. */
 export interface SearchShare
-  extends Pick<Share, "name" | "share" | "effects" | "hasShortWalk" | "isDrawnFirst"> {
+  extends Pick<
+    Share,
+    "name" | "share" | "effects" | "hasShortWalk" | "isSearch" | "isEssential" | "onlyMeasures"
+  > {
+  /** Set if a pass needs its walk only as far as the time reaches. It still needs the effects of its faults. */
+  readonly isOptional?: boolean;
+  /** How long that walk usually takes, if this has been estimated. */
+  readonly usualMs?: number;
   /** What a picture calls its trials, and their test if that is not the suite's own. Default: its name, and none. */
   readonly mix?: string;
   readonly workload?: string;
@@ -33,12 +40,20 @@ export interface SearchShare
   readonly count?: number;
 }
 
+/**
+ * How often something that a pass lacks is tried. The last try waits until the machine is quiet, and
+ * is left out if the database itself was in the way.
+ */
+export const TRIES = 3;
+
 /** Something that a pass needs, and that the records do not show. */
 export type Lack = {
   readonly share: string;
   readonly tries: number;
   /** Set if a known defect has ended one of those tries. */
   readonly isHidden?: boolean;
+  /** Set if a pass needs it only as far as the time reaches. */
+  readonly isOptional?: boolean;
 } & (
   | {
       /** No trial of the share has brought about its situation. Only those that aim at it are tries. */
@@ -76,7 +91,9 @@ export function listLacks(
     .filter((cluster) => cluster.trials.length === 0)
     .map(({ record }) => record.first?.share);
 
-  const ofShares = shares.flatMap(({ name: share, subject, effects, count }): readonly Lack[] => {
+  const needed = shares.filter(({ onlyMeasures }) => !onlyMeasures);
+  const ofShares = needed.flatMap((given): readonly Lack[] => {
+    const { name: share, subject, effects, count, isOptional } = given;
     const own = trials.filter(({ record }) => record.share === share);
     // A whole test aims at no situation, so each of its trials is all that its share asks for.
     const tried = own.filter(({ record }) => record.purpose === "situation" || count !== undefined);
@@ -89,6 +106,7 @@ export function listLacks(
       isUntouched: checked.length === 0 && !failedEarly.includes(share),
       aim: tried.findLast(hasRun)?.record.aim,
       ...(tried.some(isEndedByKnown) && { isHidden: true }),
+      ...(isOptional && { isOptional }),
     };
 
     // Any trial of the same test may show an effect.
@@ -101,7 +119,16 @@ export function listLacks(
       .map((effect) => {
         const asked = own.filter(({ record }) => record.effect === effect);
         const hidden = asked.some(isEndedByKnown) && { isHidden: true };
-        return { kind: "effect", share, effect, tries: asked.length, ...hidden } as const;
+        // Nobody has asked for slow disks.
+        const optional = isOptional && effect === SLOW_DISK && { isOptional };
+        return {
+          kind: "effect",
+          share,
+          effect,
+          tries: asked.length,
+          ...hidden,
+          ...optional,
+        } as const;
       });
     return checked.some(hasReached) ? idle : [situation, ...idle];
   });
@@ -145,6 +172,18 @@ function hasReached(trial: WeighedTrial): boolean {
 
 /** Why a pass can do without it, if it can. It is then listed as not tested. */
 export function waive(lack: Lack): Remark | null {
+  if (!lack.isOptional) return findObstacle(lack);
+
+  // A try that the end of the time has cut short says nothing about the store.
+  const aim = lack.kind === "situation" ? lack.aim : undefined;
+  if (aim === undefined && !lack.isHidden) return { what: lack.share, why: NO_TURN };
+  const what = `what the mix ${lack.share} is for`;
+  return findObstacle(lack) ?? { what, why: `it never happened that ${aim!.name}` };
+}
+
+export const NO_TURN = "mixes for which --for left no time";
+
+function findObstacle(lack: Lack): Remark | null {
   if (lack.tries === 0) return null;
   if (lack.isHidden) {
     const what = lack.kind === "effect" ? lack.effect : `what the mix ${lack.share} is for`;
@@ -178,6 +217,8 @@ export interface SearchVerdict {
   readonly missing?: { readonly because: string; readonly nextStep: NextStep };
   /** Set if the search has ended before it had tried all that is missing. */
   readonly isUnfinished?: boolean;
+  /** If `missing` names them: the lacks that a longer search would have tried, or tried again. */
+  readonly unexhausted?: readonly Lack[];
   /** The cluster that `missing` describes, if it has failed without a history. */
   readonly suspect?: ClusterRecord;
   readonly untested: readonly Remark[];
@@ -253,7 +294,8 @@ export function judgeSearch(
   const wasUntried = open.length === 0 || open.some(({ tries }) => tries === 0);
   if (wasUntried && undecided.length > 0) return leaveOpen(undecided.at(-1)!);
   const isUnfinished = wasUntried || undefined;
-  return { ...conclude("unknown", []), missing: explainLacks(open), isUnfinished };
+  const unexhausted = open.every(({ tries }) => tries < TRIES - 1) ? open : undefined;
+  return { ...conclude("unknown", []), missing: explainLacks(open), isUnfinished, unexhausted };
 }
 
 export const ENDED_BY_KNOWN = {

@@ -5,8 +5,9 @@ import { SLOW_DISK } from "../core/trial.js";
 import { listJobs, listTrialRecords, type SearchRecord } from "../record/records.js";
 import { isNeeded, type JobLabel } from "../record/trial.js";
 import { type Judge, selectClusters, weighRecords } from "../record/weigh.js";
-import { type Lack, listLacks, type SearchShare, waive } from "./evidence.js";
+import { type Lack, listLacks, type SearchShare, TRIES, waive } from "./evidence.js";
 import { type ClusterState, countRoom } from "./policy.js";
+import { isSearchBehind, type JobUse } from "./search-half.js";
 
 /** How the shares of a search stand when a cluster asks for a job. */
 export interface ShareState {
@@ -15,11 +16,7 @@ export interface ShareState {
   /** Default: a cluster is judged by its verdict. */
   readonly judge?: Judge;
   /** The jobs of the other clusters, for how long they have had them, and whether they only wait. */
-  readonly running: readonly {
-    readonly job: JobLabel;
-    readonly tookMs: number;
-    readonly place?: ClusterState["place"];
-  }[];
+  readonly running: readonly (JobUse & { readonly place?: ClusterState["place"] })[];
   /** The number of other clusters, with those that start or end. */
   readonly others: number;
   /** For how much longer a trial could run that began now. It is 0 once the time is over. */
@@ -39,15 +36,11 @@ export const TRIAL_MIN_MS = 2000;
  * ask at the same moment get different shares. It is also what a change of the subject is taken to cost.
  */
 export const USUAL_TRIAL_MS = 10_000;
-/**
- * How often something that a pass lacks is tried. The last try waits until the machine is quiet, and
- * is left out if the database itself was in the way.
- */
-const TRIES = 3;
 
 /**
- * Returns the next job, or null if there is none. What a pass lacks comes first, in a short walk or in a
- * drawn one that is likely to have it. The rest of the time goes to the share that is furthest behind.
+ * Returns the next job, or null if there is none. The search gets it if that would otherwise have less than
+ * half of the machine. Then comes what a pass lacks, in the order of the shares. The rest of the time goes to
+ * the share that is furthest behind.
  * If the job has another subject than the cluster, that cluster ends, and a new one asks again.
  */
 export function chooseJob(state: ShareState): JobLabel | null {
@@ -80,55 +73,63 @@ export function chooseJob(state: ShareState): JobLabel | null {
   if (goesOn && hasFailed && isOver) return null;
 
   const isDue = (lack: Lack): boolean => {
+    if (isOver && lack.isOptional) return false;
     if (hasFailed) return lack.kind === "situation" && lack.isUntouched;
     if (lack.kind === "effect" && lack.effect === SLOW_DISK) return lack.tries === 0;
     return lack.tries < (isOver && waive(lack) === null ? TRIES : TRIES - 1);
   };
-  // The first walk of a share may be a drawn one, which can still bring all that is lacking.
   const isTaken = ({ share }: Lack): boolean =>
-    running.some(({ job }) => job.share === share && (isNeeded(job) || job.number === 0));
-  const due = lacks.filter((lack) => isDue(lack) && !isTaken(lack));
-
+    running.some(({ job }) => job.share === share && isNeeded(job));
   const isOwn = (share: string): boolean =>
     subject === null || shares.some((one) => one.name === share && one.subject === subject);
-  const first = due.find(({ share }) => isOwn(share)) ?? (isFirst ? undefined : due[0]);
-  if (first?.kind === "verdict") {
-    const { share, number: same, purpose, effect, isShort } = first.job;
-    return { share, number: same, purpose, effect, isShort, isRepeated: true };
-  }
+  const isPossible = (share: string): boolean => !isFirst || isOwn(share);
 
-  const draw = (share: string): JobLabel => {
+  const uses = [
+    ...trials.map((trial) => ({ ...trial, job: trial })),
+    ...running.map((one) => ({ ...one, tookMs: Math.max(USUAL_TRIAL_MS, one.tookMs) })),
+  ];
+  // The next trial counts as given, so that a small share does not begin before the large ones have had their part.
+  const measureUse = ({ name, share }: SearchShare): number => {
+    const usedMs = sumBy(uses, ({ job, tookMs }) => (job.share === name ? tookMs : 0));
+    return (usedMs + (isOwn(name) ? 1 : 2) * USUAL_TRIAL_MS) / share;
+  };
+  const drawAmong = (candidates: readonly SearchShare[]): JobLabel | null => {
+    const possible = isOver ? [] : candidates.filter(({ name }) => isPossible(name));
+    const share = minBy(possible, measureUse)?.name;
+    if (share === undefined) return null;
+
     const isLacking = lacks.some((lack) => lack.share === share && lack.kind === "situation");
     return { share, number: number(share), purpose: isLacking ? "candidate" : undefined };
   };
-  if (first !== undefined) {
-    const share = shares.find(({ name }) => name === first.share)!;
-    const hasTime = !isOver && timed.includes(share);
-    if (share.isDrawnFirst && hasTime && number(share.name) === 0) return draw(share.name);
+  const ofSearch = drawAmong(timed.filter(({ isSearch }) => isSearch));
+  if (ofSearch !== null && isSearchBehind(uses, shares)) return ofSearch;
 
-    // What a single step has missed, such as an action on a node that was down, gets the steps of a whole walk.
-    const isShort = share.hasShortWalk === true && first.tries === 0;
-    const own = due.filter((lack) => lack.share === share.name);
-    return {
-      share: share.name,
-      number: number(share.name),
-      purpose: first.kind,
-      effect: own.find((lack) => lack.kind === "effect")?.effect,
-      ...(isShort && { isShort }),
-    };
+  // A cluster keeps its subject if it can, but the optional walks keep their order.
+  const due = lacks.filter((lack) => isDue(lack) && !isTaken(lack) && isPossible(lack.share));
+  const pressing = due.filter(({ isOptional }) => !isOptional);
+  const first = pressing.find(({ share }) => isOwn(share)) ?? pressing[0] ?? due[0];
+  if (first === undefined) return drawAmong(timed);
+
+  const share = shares.find(({ name }) => name === first.share)!;
+  return aimAt(first, share, due, number(share.name));
+}
+
+/** The job that is to bring about what is lacking. It takes another effect of its share along if one is due. */
+function aimAt(lack: Lack, share: SearchShare, due: readonly Lack[], number: number): JobLabel {
+  if (lack.kind === "verdict") {
+    const { share: name, number: same, purpose, effect, isShort } = lack.job;
+    return { share: name, number: same, purpose, effect, isShort, isRepeated: true };
   }
-  if (isOver) return null;
 
-  const measureUse = ({ name, share }: SearchShare): number => {
-    const endedMs = sumBy(trials, (one) => (one.share === name ? one.tookMs : 0));
-    const runningMs = sumBy(running, ({ job, tookMs }) =>
-      job.share === name ? Math.max(USUAL_TRIAL_MS, tookMs) : 0,
-    );
-    return (endedMs + runningMs + (isOwn(name) ? 0 : USUAL_TRIAL_MS)) / share;
+  // What a single step has missed, such as an action on a node that was down, gets the steps of a whole walk.
+  const isShort = share.hasShortWalk === true && lack.tries === 0;
+  const own = due.filter((one) => one.share === share.name);
+  return {
+    share: share.name,
+    number,
+    purpose: lack.kind,
+    effect: own.find((one) => one.kind === "effect")?.effect,
+    ...(isShort && { isShort }),
+    ...(lack.isOptional && { endsInTime: true }),
   };
-  const behind = minBy(
-    timed.filter(({ name }) => !isFirst || isOwn(name)),
-    measureUse,
-  );
-  return behind === undefined ? null : draw(behind.name);
 }

@@ -58,7 +58,7 @@ function measurePace(shares: readonly SubjectShare[], records: readonly SearchRe
   return usualMs === 0 ? 1 : Math.max(1, sumBy(ended, ({ tookMs }) => tookMs) / usualMs);
 }
 
-function findLongestWait({ others }: SearchState): Overtime | undefined {
+export function findLongestWait({ others }: SearchState): Overtime | undefined {
   const { waitLeftMs = 0, suspected } = maxBy(others, (one) => one.waitLeftMs ?? 0) ?? {};
   const reasons = [suspected === "hang" ? "a possible hang" : "nodes that differ"];
   return waitLeftMs > 0 ? { ms: waitLeftMs, isLimit: true, reasons } : undefined;

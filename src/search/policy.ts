@@ -54,6 +54,8 @@ export interface ClusterState {
   readonly job: JobLabel | null;
   /** For how long it has had that job. */
   readonly tookMs: number;
+  /** The processor time of its nodes in that time. Absent if they do not run on this machine. */
+  readonly processorMs?: number;
   /** Whether it has not begun any job yet. */
   readonly isStarting: boolean;
   /** Whether it only waits for the database. */
@@ -62,6 +64,8 @@ export interface ClusterState {
   readonly suspected?: string;
   /** If it is parked: the time until that wait is in vain, or 0 if this is not known. */
   readonly waitLeftMs?: number;
+  /** Set if it has ever seemed to hang or to diverge. */
+  readonly wasSuspected?: boolean;
   /** Whether it still has its place in the pool, or has given that to another cluster while it waits. */
   readonly place: "held" | "given up";
 }
@@ -92,6 +96,8 @@ export interface SearchProgress {
   readonly leftMs: number;
   /** What a pass still lacks. */
   readonly missing: readonly string[];
+  /** Set if the search goes on for that after `leftMs`, and no time is known for it. */
+  readonly mayOutlast?: boolean;
   /** For how long the search goes on for that, if this is longer than `leftMs`. */
   readonly overtime?: Overtime;
 }

@@ -38,6 +38,7 @@ import {
   AGE_MAX_MS,
   type Cluster,
   describeCluster,
+  measureJob,
   nameClusterEnd,
   nameTrialEnd,
   type RunOutcome,
@@ -84,7 +85,7 @@ export async function runSearch(options: SearchOptions): Promise<EndedSearch> {
   await runPool({
     ...options,
     onWarning: completeObserver(options.observer).warning,
-    take: () => search.choose(null),
+    take: () => search.takeJob(),
     run: (job, slot) => search.runCluster(job, slot),
   }).finally(() => clearInterval(ticks));
   const [mistake = null] = search.mistakes.values();
@@ -136,6 +137,8 @@ class Search {
   readonly #startedSubjects = new Set<string>();
   /** The failed starts of the other subjects. */
   #failedStarts: readonly FailedStart[] = [];
+  /** The jobs for which clusters have ended. */
+  readonly #handedOn: Job[] = [];
   /** The clusters that have asked for the machine, each with what gives it to them. They get it in turn. */
   readonly #needingRoom = new Map<Cluster, () => void>();
 
@@ -162,6 +165,13 @@ class Search {
     const { policy, failFast } = this.#options;
     const isHalted = (failFast && this.#hasViolation) || this.#needingRoom.size > 0;
     return isHalted ? null : policy.next(this.#describe(cluster));
+  }
+
+  /** The job of a new cluster. Had the one before ended in vain, the next would end for the same job. */
+  takeJob(): Job | null {
+    const handed = this.#handedOn.shift();
+    const chosen = this.choose(null);
+    return chosen?.drawTrial === undefined ? chosen : (handed ?? chosen);
   }
 
   /** As in `MakeRoom`. */
@@ -287,6 +297,7 @@ class Search {
     }));
 
     this.#clusters.delete(cluster);
+    if (cluster.successor) this.#handedOn.push(cluster.successor);
     this.#needingRoom.delete(cluster);
     this.#giveRoom();
     if (this.#speaker === cluster) this.#speaker = null;
@@ -342,7 +353,9 @@ class Search {
           endsMs: leftMs && performance.now() + leftMs,
         };
         // Most waits for a first write end at once, and the cluster can then run many trials.
-        const mayLeave = pattern !== "missed first write" && cluster.place === "held";
+        const isSuspected = pattern !== "missed first write";
+        cluster.wasSuspected ||= isSuspected;
+        const mayLeave = isSuspected && cluster.place === "held";
         if (mayLeave && slot.park()) cluster.place = "given up";
         this.#giveRoom();
       },
@@ -358,6 +371,9 @@ class Search {
         given.progress(counts);
       },
       eventLoopLag: slot.reportLag,
+      processorTime(ms) {
+        cluster.processor = { ms, atJobMs: cluster.processor?.atJobMs ?? 0 };
+      },
       violation: (text) => void (this.#awaitsRecords || this.#announce(cluster, text)),
       trialEnded: (report) => this.#endTrial(cluster, report),
     };
@@ -382,6 +398,7 @@ class Search {
       if (!ended.isLast) cluster.wait = null;
       const next = mustEnd ? null : this.choose(cluster);
       cluster.job = next?.subject === cluster.first.subject ? next : null;
+      if (cluster.job === null && next?.drawTrial) cluster.successor = next;
     }
 
     if (cluster.job?.drawTrial === undefined) return null;
@@ -400,11 +417,13 @@ class Search {
       ...ended,
       end: nameTrialEnd(ended.end, cluster),
       tookMs: Math.round(nowMs - cluster.jobBeganMs!),
+      processorMs: measureJob(cluster),
       endedMs: Math.round(nowMs - this.#beganMs),
       folder: cluster.dir && basename(cluster.dir),
       clusters: Math.max(1, [...this.#clusters].filter(({ place }) => place === "held").length),
     };
     cluster.jobBeganMs = nowMs;
+    cluster.processor &&= { ms: cluster.processor.ms, atJobMs: cluster.processor.ms };
     if (readStopReason(cluster) === "surplus") cluster.withheld = record;
     else this.#record(record);
   }

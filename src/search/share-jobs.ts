@@ -21,6 +21,8 @@ export interface SharePlan {
   readonly shares: readonly SubjectShare[];
   /** For so long the clusters draw trials. Afterwards only what a pass lacks goes on. */
   readonly forMs: number;
+  /** The time at which even the trials that a pass needs end their steps. Default: they run to their end. */
+  readonly stepsEndMs?: number;
   /** Whether the first violation ends the search. Default: no. */
   readonly failFast?: boolean;
 }
@@ -31,8 +33,8 @@ export function describeShares({ shares, forMs }: SharePlan, state: SearchState)
   return {
     shares,
     records,
-    running: others.flatMap(({ job, tookMs, place }) =>
-      job === null ? [] : { job, tookMs, place },
+    running: others.flatMap(({ job, tookMs, processorMs, place }) =>
+      job === null ? [] : { job, tookMs, processorMs, place },
     ),
     others: others.length,
     leftMs: findTrialTime(state, forMs),
@@ -102,10 +104,12 @@ function pickTrial(
     (one) => one.failover?.state === "known" && one.group === group,
   )?.failover;
   const trial = drawTrial(input, share, { ...label, failover });
-  const limitMs = Math.min(AGE_MAX_MS, Math.max(LIMIT_MIN_MS, findTimeLeft(state, plan.forMs)));
-  const runsToEnd = isNeeded(label) && !label.endsInTime;
+  const findLimit = (endMs: number): number =>
+    Math.min(AGE_MAX_MS, Math.max(LIMIT_MIN_MS, findTimeLeft(state, endMs)));
+  const limitMs = findLimit(plan.forMs);
+  const endMs = isNeeded(label) && !label.endsInTime ? plan.stepsEndMs : plan.forMs;
   return {
-    trial: runsToEnd ? trial : { ...trial, limitMs },
+    trial: endMs === undefined ? trial : { ...trial, limitMs: findLimit(endMs) },
     failover,
     accepted,
     isSerial: avoids?.includes(COMPETING_CLIENTS),

@@ -52,7 +52,9 @@ export function joinShares(subjects: readonly Subject[], drawn?: DrawnTests): Su
       // Such a database draws its own faults, and need not feel them.
       effects: resolved.database.writeSchedule ? [] : own.effects,
       hasShortWalk: own.hasShortWalk,
-      isDrawnFirst: own.isDrawnFirst,
+      isSearch: own.isSearch,
+      isEssential: own.isEssential,
+      onlyMeasures: own.onlyMeasures,
       resolved,
       own,
     })),
@@ -60,7 +62,7 @@ export function joinShares(subjects: readonly Subject[], drawn?: DrawnTests): Su
   if (drawn === undefined) return shares;
 
   const share = sumBy(shares, (one) => one.share) || 1;
-  return [...shares, { ...drawn, name: DRAWN, subject: DRAWN, share, effects: [] }];
+  return [...shares, { ...drawn, name: DRAWN, subject: DRAWN, share, effects: [], isSearch: true }];
 }
 
 /** A whole search must have each fault that the user's definition says the database survives. */

@@ -384,7 +384,7 @@ function listWalks(resolved: ResolvedTest) {
   const ofMixes = joinShares([{ prefix: "", resolved, weight: 1 }]).map((share) => ({
     ...share,
     hasShortWalk: false,
-    isDrawnFirst: undefined,
+    isSearch: undefined,
   }));
   return [...ofFailures, ...ofMixes];
 }

@@ -9,6 +9,7 @@ const SEARCH = { trials: 31, clusters: 9, parked: 0, leftMs: 0, missing: [], def
 
 test.each<[Partial<SearchProgress>, string]>([
   [{ leftMs: 40_000, missing: ["bulk"], parked: 1 }, ", 40 s left"],
+  [{ leftMs: 40_000, missing: ["bulk"], mayOutlast: true }, ", at least 40 s left"],
   [{ missing: ["bulk"], parked: 1 }, "; missing: bulk"],
   [
     { leftMs: 2000, overtime: { ms: 80_000, isLimit: false, reasons: ["long"] } },

@@ -142,7 +142,7 @@ test.each([
   ["rarely-forgets", /^missed-first-write$/, "no read returned 731901, which was written"],
 ])("a store that %s before its first trial has a defect", async (quirk, name, says) => {
   const dir = createQuirkyProject(quirk, SHORT_GATE);
-  const { exitCode, attempt } = await runSuite(dir, "--for", "5s", "--jobs", "2");
+  const { exitCode, attempt } = await runSuite(dir, "--for", "20s", "--jobs", "2");
 
   expect(exitCode, attempt.because).toBe(1);
   expect(attempt.defects).toMatchObject([

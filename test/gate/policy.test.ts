@@ -1,6 +1,7 @@
 /** Which test and which trial the jobs of a gate get, and when its clusters are stopped. */
 
 import { expect, test } from "vitest";
+import { describeSearch as formatProgress } from "../../src/cli/progress-text.js";
 import { createGatePolicy, describeProgress, type GatePlan } from "../../src/gate/policy.js";
 import type { RunSummary } from "../../src/record/cluster.js";
 import type { SearchRecord } from "../../src/record/records.js";
@@ -133,11 +134,12 @@ test("a failed gate ends although its clusters keep crashing before their first 
 
 test("two clusters do not aim at the same situation, and one that ends aims at none", () => {
   const policy = createGatePolicy(GATE);
-  const first = policy.next(describeSearch())!.label;
-  const others = [describeCluster(first), describeCluster(null)];
+  const searching = describeCluster(WALK, { tookMs: 30_000 });
+  const first = policy.next(describeSearch({ others: [searching] }))!.label;
+  const others = [searching, describeCluster(first), describeCluster(null)];
 
   expect([first, policy.next(describeSearch({ others }))!.label]).toMatchObject([
-    { share: "usual", purpose: "candidate" },
+    { share: "usual", purpose: "situation", isShort: true },
     { share: "busy", purpose: "situation", isShort: true },
   ]);
 });
@@ -230,30 +232,38 @@ test("the progress names what a pass lacks, and what it could do without only wh
     defects: 0,
     leftMs: 40_000,
     missing: ["usual"],
+    mayOutlast: true,
   });
 });
 
-test("a gate that will outlast its time says so from the moment at which it knows the failover", () => {
-  const findOvertime = (ms: number) => {
-    const failover = { state: "known", ms } as const;
-    const records = [recordTrial(0, { share: "takeovers", failover })];
-    return describeProgress(GATE, describeSearch({ records, others: [describeCluster(null)] }))
-      .overtime;
+test("the time that a gate announces never grows, however slow its store and its trials turn out to be", () => {
+  const failover = { state: "known", ms: 15_000 } as const;
+  const slow = [
+    recordTrial(0, { share: "takeovers", failover }),
+    recordTrial(0, { share: "usual", tookMs: 400_000 }),
+  ];
+  const announce = (records: readonly SearchRecord[], elapsedMs: number, isLimited = false) => {
+    const state = describeSearch({ records, others: [describeCluster(null)], elapsedMs });
+    return formatProgress(describeProgress({ ...GATE, isLimited }, state)).replace(/.*cluster/, "");
   };
 
-  expect(findOvertime(500)).toBeUndefined();
-  expect(findOvertime(15_000)?.ms).toBeGreaterThan(FOR_MS);
+  expect([announce([], 19_000), announce(slow, 20_000), announce(slow, 20_000, true)]).toEqual([
+    ", at least 41 s left",
+    ", at least 40 s left",
+    ", 40 s left",
+  ]);
+  expect(announce(slow, 150_000)).toMatch(/^; missing: /);
 });
 
-test("the time that a gate announces follows the pace of the trials that have ended", () => {
-  const findOvertimeMs = (tookMs: number) => {
-    const records = [recordTrial(0, { share: "usual", purpose: "situation", tookMs })];
-    const state = describeSearch({ records, others: [describeCluster(null)], elapsedMs: FOR_MS });
-    return describeProgress(GATE, state).overtime!.ms;
-  };
+test.each<[string, number, boolean, boolean]>([
+  ["within the time for its read-back", FOR_MS + 10_000, false, false],
+  ["after that", FOR_MS + 11_000, false, true],
+  ["unless it has seemed to hang", FOR_MS + 60_000, true, false],
+])("a limit stops a cluster only after its time: %s", (_, elapsedMs, wasSuspected, isStopped) => {
+  const policy = createGatePolicy({ ...GATE, isLimited: true });
+  const cluster = describeCluster(WALK, { wasSuspected });
 
-  expect(findOvertimeMs(400_000) / findOvertimeMs(200_000)).toBeCloseTo(2);
-  expect(findOvertimeMs(1)).toBe(findOvertimeMs(2));
+  expect(policy.isObsolete(cluster, describeSearch({ elapsedMs }))).toBe(isStopped);
 });
 
 test("after its time, a gate says for how long a parked cluster may keep it, and why", () => {
@@ -292,8 +302,9 @@ test("a trial that a pass needs has every fault of a known defect, but no compet
 test("once the gate has failed, such a trial does without all triggers, unless its mix is made of them", () => {
   const policy = createGatePolicy(KNOWN_GATE);
   const records = [recordCluster(0, "invalid")];
-  const first = policy.next(describeSearch({ records }))!.label;
-  const second = policy.next(describeSearch({ records, others: [describeCluster(first)] }))!.label;
+  const state = describeSearch({ records, elapsedMs: FOR_MS });
+  const first = policy.next(state)!.label;
+  const second = policy.next({ ...state, others: [describeCluster(first)] })!.label;
 
   expect([first.share, first.avoids]).toEqual(["usual", ["restart", "competing-clients"]]);
   expect([second.share, second.avoids]).toEqual(["busy", undefined]);

@@ -31,7 +31,7 @@ test.each([
 
 test("every gate of a store that promises it finds a sync that follows the acknowledgement at once", async () => {
   const fields = { survives: ["power-failure"] };
-  const correct = await runGate(fields, { trials: "power" }, "", [...GATE, "--for", "1s"]);
+  const correct = await runGate(fields, { trials: "power" }, "", [...GATE, "--for", "0"]);
   expect(correct.exitCode, correct.stdout).toBe(0);
 
   // The power never fails within a millisecond, so only a sync that is held shows the second defect.

@@ -82,7 +82,8 @@ test.each<[string, readonly Partial<TrialRecord>[], string]>([
     "In 1 trials of usual, it never happened that one ended.",
   ],
 ])("a search that lacks evidence says what it is: %s", (nextStep, trials, because) => {
-  expect(judgeTrials([{ ...USUAL, effects: ["kill"] }], ...trials)).toEqual({
+  const { unexhausted: _, ...verdict } = judgeTrials([{ ...USUAL, effects: ["kill"] }], ...trials);
+  expect(verdict).toEqual({
     isUnfinished: nextStep === "the-run-was-interrupted" || undefined,
     status: "unknown",
     deciding: [],
@@ -240,9 +241,9 @@ test("the time goes to the share that is furthest behind its part, with the tria
   };
   const justBegun = { job: { share: "busy", number: 1 }, tookMs: 0 };
 
-  expect([chooseAfter(39_000), chooseAfter(41_000)]).toEqual(["busy", "usual"]);
-  // A trial that runs counts for at least 10 s.
-  expect([chooseAfter(29_000, [justBegun]), chooseAfter(31_000, [justBegun])]).toEqual([
+  // The next trial of each counts for 10 s, and so does one that has just begun.
+  expect([chooseAfter(49_000), chooseAfter(51_000)]).toEqual(["busy", "usual"]);
+  expect([chooseAfter(39_000, [justBegun]), chooseAfter(41_000, [justBegun])]).toEqual([
     "busy",
     "usual",
   ]);
