@@ -2,14 +2,14 @@
 
 import { Command } from "commander";
 import { KVTEST } from "../core/own-command.js";
-import { runScenario } from "../reference/shell/run-scenario.js";
+import { SCENARIOS } from "../reference/shell/scenarios.js";
+import { runScenario } from "../shell/run-scenario.js";
 import {
   formatConclusion,
   formatScenarioPart,
   formatScenarioStep,
   formatScenarioTitle,
-} from "../reference/shell/scenario-text.js";
-import { SCENARIOS } from "../reference/shell/scenarios.js";
+} from "../shell/scenario-text.js";
 import { EXIT, UsageError } from "./exit.js";
 import { handleShutdown } from "./signals.js";
 
@@ -66,7 +66,6 @@ async function runNamedScenario(name: string, { json }: Flags): Promise<number> 
     print(formatScenarioTitle(scenario));
     const result = await runScenario(scenario, {
       signal: shutdown.signal,
-      onCluster: (cluster) => shutdown.onEmergency(() => cluster.killNow()),
       onPart: (part) => print(formatScenarioPart(part)),
       onStep: (step, number) => print(formatScenarioStep(step, number)),
     });

@@ -5,37 +5,22 @@ import { homedir } from "node:os";
 import { join } from "node:path";
 import { createInterface, type Interface } from "node:readline";
 import { escapeInvisible } from "../diagnosis/format.js";
+import { listCommands, parseCommand } from "../shell/commands.js";
+import { completeLine } from "../shell/complete.js";
+import type { StoreSession } from "../shell/store-session.js";
 import { UsageError } from "./exit.js";
 
 /** How many of the lines that the user typed are kept for the next shell. */
 const HISTORY_MAX = 1000;
 
-/** What a prompt needs of a shell. */
-export interface Shell<Command extends { readonly kind: string }> {
-  /** The current node. */
-  readonly label: () => string;
-  readonly parse: (
-    line: string,
-  ) =>
-    | { readonly ok: true; readonly command: Command }
-    | { readonly ok: false; readonly problem: string };
-  readonly complete: (line: string) => [completions: string[], part: string];
-  readonly execute: (command: Command) => Promise<readonly string[]>;
-  /** Whether the command starts a program that reads from the terminal. Default: none does. */
-  readonly needsTerminal?: (command: Command) => boolean;
-}
-
 export const print = (lines: readonly string[]): void =>
   void process.stdout.write(lines.map((line) => `${escapeInvisible(line)}\n`).join(""));
 
 /** Runs the shell until its input ends, the user quits, or the signal is aborted. */
-export async function runPrompt<Command extends { readonly kind: string }>(
-  shell: Shell<Command>,
-  signal?: AbortSignal,
-): Promise<void> {
+export async function runPrompt(session: StoreSession, signal: AbortSignal): Promise<void> {
   try {
     if (process.stdin.isTTY) print(["Type help for the commands, quit to leave."]);
-    await (process.stdin.isTTY ? runInteractively(shell, signal) : runScript(shell, signal));
+    await (process.stdin.isTTY ? runInteractively(session, signal) : runScript(session, signal));
   } finally {
     // A pipe that stays open would keep the process alive.
     process.stdin.destroy();
@@ -43,10 +28,9 @@ export async function runPrompt<Command extends { readonly kind: string }>(
 }
 
 /** Reads commands from a terminal. An invalid line is reported, and the shell goes on. */
-async function runInteractively<Command extends { readonly kind: string }>(
-  shell: Shell<Command>,
-  signal?: AbortSignal,
-): Promise<void> {
+async function runInteractively(session: StoreSession, signal: AbortSignal): Promise<void> {
+  const { nodes, keys, hasStory } = session;
+  const commands = listCommands(hasStory);
   const historyFile = join(homedir(), ".kvtest_history");
   const history = existsSync(historyFile)
     ? readFileSync(historyFile, "utf8").split("\n").filter(Boolean)
@@ -56,16 +40,16 @@ async function runInteractively<Command extends { readonly kind: string }>(
     output: process.stdout,
     history: history.toReversed(),
     historySize: HISTORY_MAX,
-    completer: shell.complete,
+    completer: (line: string) => completeLine(line, { nodes, keys, commands }),
     signal,
   });
 
   let isOpen = true;
   lines.once("close", () => (isOpen = false));
   // Readline takes Ctrl-C for a key. As a signal, it also ends a command that is under way.
-  lines.on("SIGINT", () => (signal ? process.emit("SIGINT", "SIGINT") : lines.close()));
+  lines.on("SIGINT", () => process.emit("SIGINT", "SIGINT"));
   const prompt = (): void => {
-    lines.setPrompt(`${shell.label()}> `);
+    lines.setPrompt(`${session.at}> `);
     if (isOpen) lines.prompt();
   };
 
@@ -73,13 +57,13 @@ async function runInteractively<Command extends { readonly kind: string }>(
     prompt();
     for await (const line of lines) {
       if (line.trim() !== "") history.push(line.trim());
-      const parsed = shell.parse(line);
+      const parsed = parseCommand(line, nodes, hasStory);
       if (parsed.ok && parsed.command.kind === "quit") break;
 
       if (!parsed.ok) print([parsed.problem]);
-      else if (shell.needsTerminal?.(parsed.command)) {
-        print(await lendTerminal(lines, () => shell.execute(parsed.command)));
-      } else print(await shell.execute(parsed.command));
+      else if (parsed.command.kind === "exec") {
+        print(await lendTerminal(lines, () => session.do(parsed.command)));
+      } else print(await session.do(parsed.command));
       prompt();
     }
   } finally {
@@ -110,26 +94,15 @@ async function lendTerminal<T>(lines: Interface, work: () => Promise<T>): Promis
  * Reads commands from a pipe or file. Stops at the first invalid line, because the following lines
  * may depend on it.
  */
-async function runScript<Command extends { readonly kind: string }>(
-  shell: Shell<Command>,
-  signal?: AbortSignal,
-): Promise<void> {
+async function runScript(session: StoreSession, signal: AbortSignal): Promise<void> {
   let number = 0;
   for await (const line of createInterface({ input: process.stdin, signal })) {
     number++;
-    const parsed = shell.parse(line);
+    const parsed = parseCommand(line, session.nodes, session.hasStory);
     if (!parsed.ok) {
       throw new UsageError(`line ${number}: ${JSON.stringify(line.trim())}`, [parsed.problem]);
     }
-    if (parsed.command.kind === "quit" || signal?.aborted === true) break;
-    print(await shell.execute(parsed.command));
+    if (parsed.command.kind === "quit" || signal.aborted) break;
+    print(await session.do(parsed.command));
   }
-}
-
-/** @throws UsageError unless the cluster has this node */
-export function requireNode(node: string, names: readonly string[]): string {
-  if (names.includes(node)) return node;
-  throw new UsageError("cannot open a shell:", [
-    `no node ${node} (expected one of ${names.join(", ")})`,
-  ]);
 }

@@ -1,29 +1,32 @@
-/** `kvtest shell` on the user's store, or at the failure of any store. */
+/** Gets the cluster of `kvtest shell`: a new one, that of another shell, or one that replays a defect. */
 
-import { mkdtempSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { join } from "node:path";
-import { Guardian } from "../cluster/guardian.js";
+import { invalidValue } from "../../checker/base/text.js";
 import { NodeStartError } from "../cluster/node.js";
 import { requireDatabase } from "../config/load.js";
 import { withOptions } from "../config/options.js";
 import { restoreTest } from "../config/resolve-test.js";
+import { KVTEST } from "../core/own-command.js";
 import { requireValue } from "../core/usage-error.js";
 import { requireResourcesOfAll } from "../harness/requirements.js";
 import type { GivenOptions } from "../option.js";
-import { completeLine } from "../reference/shell/complete.js";
-import { listCommands, parseLine } from "../shell/commands.js";
-import { resolvePlainTest } from "../shell/plain-test.js";
+import { joinCluster, listClusters, type SharedCluster, shareCluster } from "../shell/channel.js";
+import { ClusterGone, describeCluster, HeldRun } from "../shell/held-run.js";
+import { type PlainTest, resolvePlainTest } from "../shell/plain-test.js";
 import { planReplay, type Replay } from "../shell/replay.js";
-import { ClusterGone, StoreSession } from "../shell/store-session.js";
+import { ReplayedCluster } from "../shell/replayed-cluster.js";
+import { openShellFolder } from "../shell/shell-folder.js";
+import { type SessionOptions, StoreSession } from "../shell/store-session.js";
 import { EXIT, UsageError, warn } from "./exit.js";
 import { planRepetition, splitLike } from "./like.js";
-import { print, requireNode, runPrompt } from "./shell-prompt.js";
+import { print, runPrompt } from "./shell-prompt.js";
 import { handleShutdown } from "./signals.js";
 
 export interface StoreShellFlags {
   readonly db?: string;
   readonly like?: string;
+  readonly join?: string;
   readonly step?: boolean;
   readonly out?: string;
   readonly node: string | undefined;
@@ -32,43 +35,63 @@ export interface StoreShellFlags {
   readonly options: GivenOptions;
 }
 
+interface OpenedShell extends StoreShellFlags, SessionOptions {
+  readonly out: string;
+}
+
 /** Resolves with the exit code, which is 2 if the defect was to show and has not. */
 export async function runStoreShell(flags: StoreShellFlags): Promise<number> {
-  const { db, like, options, node } = flags;
+  const attend = await prepare(flags);
+  const folder = openShellFolder(flags.out);
+  const shutdown = handleShutdown(() => undefined);
+  const { signal } = shutdown;
+  try {
+    return await attend({ ...flags, ...folder, signal, hasTerminal: process.stdin.isTTY });
+  } catch (error) {
+    if (error instanceof ClusterGone && signal.aborted) return EXIT.unknown;
+    if (!(error instanceof NodeStartError || error instanceof ClusterGone)) throw error;
+    const hint = (flags.out ?? flags.join) === undefined ? ["--out DIR keeps the logs"] : [];
+    throw new UsageError(
+      flags.join === undefined ? "cannot open a shell:" : "the other shell has left:",
+      [error.message, ...hint],
+    );
+  } finally {
+    await folder.guardian.close();
+    shutdown.release();
+  }
+}
+
+/** Checks the flags before anything starts, and returns what runs their kind of shell. */
+async function prepare(flags: StoreShellFlags): Promise<(shell: OpenedShell) => Promise<number>> {
+  const { db, like, join: id, options, node } = flags;
+  if (id !== undefined) {
+    await requireOpenShell(id);
+    return (shell) => attendJoined(id, shell);
+  }
+
   const source =
     like === undefined
       ? resolvePlainTest(await requireDatabase(db), options)
       : await readReplay(like, flags);
   const { resolved } = "buildTest" in source ? source.buildTest(0) : source;
-  if (node !== undefined) requireNode(node, resolved.test.nodes);
+  requireNode(node, resolved.test.nodes);
   await requireResourcesOfAll([resolved], warn);
+  return (shell) =>
+    "buildTest" in source ? attendReplay(source, shell) : attendNew(source, shell);
+}
 
-  // The guardian removes a temporary folder also if this process is killed.
-  const out = flags.out ?? mkdtempSync(join(tmpdir(), "kvtest-shell-"));
-  const guardian = new Guardian(out, flags.out ? undefined : { temporary: out });
-  const shutdown = handleShutdown(() => undefined);
-  const session = new StoreSession({
-    ...flags,
-    source,
-    out,
-    guardian,
-    signal: shutdown.signal,
-    hasTerminal: process.stdin.isTTY,
-    observer: { warning: warn, note: warn },
-  });
+async function requireOpenShell(id: string): Promise<void> {
+  const ids = await listClusters();
+  if (ids.includes(id)) return;
+  const hint = ids.length === 0 ? "no other shell is open" : `expected ${ids.join(" or ")}`;
+  throw new UsageError("invalid options:", [invalidValue("--join", id, hint)]);
+}
 
-  try {
-    return await attend(session, flags, shutdown.signal);
-  } catch (error) {
-    if (error instanceof ClusterGone && shutdown.signal.aborted) return EXIT.unknown;
-    if (!(error instanceof NodeStartError || error instanceof ClusterGone)) throw error;
-    const hint = flags.out === undefined ? ["--out DIR keeps the logs"] : [];
-    throw new UsageError("cannot open a shell:", [error.message, ...hint]);
-  } finally {
-    await session.close().catch(() => undefined);
-    await guardian.close();
-    shutdown.release();
-  }
+function requireNode(node: string | undefined, names: readonly string[]): void {
+  if (node === undefined || names.includes(node)) return;
+  throw new UsageError("cannot open a shell:", [
+    `no node ${node} (expected one of ${names.join(", ")})`,
+  ]);
 }
 
 async function readReplay(path: string, { db, options }: StoreShellFlags): Promise<Replay> {
@@ -86,37 +109,76 @@ async function readReplay(path: string, { db, options }: StoreShellFlags): Promi
   return planReplay(changed ? requireValue(changed, "invalid options:") : recorded, like);
 }
 
-async function attend(
-  session: StoreSession,
-  { step, node }: StoreShellFlags,
-  signal: AbortSignal,
-): Promise<number> {
-  const { nodes, keys, hasStory } = session;
-  const isSeeking = hasStory && step !== true;
-  if (isSeeking) warn("rerunning the story until the defect shows");
-  await session.start();
+async function attendNew({ resolved, controls }: PlainTest, shell: OpenedShell): Promise<number> {
+  const { out, signal, hasTerminal } = shell;
+  const run = new HeldRun(resolved, { ...controls, out, signal, observer: { warning: warn } });
+  const session = new StoreSession(run, shell, shell.node);
+  let shared: SharedCluster | undefined;
+  try {
+    await run.started;
+    if (resolved.test.database.isBuiltIn) {
+      shared = await shareCluster(run);
+      const addresses = await writeAddresses(run, out);
+      const title = resolved.test.database.description.join("; ");
+      const invitation = `Another client: ${KVTEST} shell --join ${shared.id}`;
+      if (hasTerminal) print([title, ...addresses, invitation]);
+    } else {
+      // The output of a script is only what its commands return.
+      const nodes = await session.do({ kind: "nodes" });
+      if (hasTerminal) print(nodes);
+      else process.stderr.write(`${nodes.join("\n")}\n`);
+    }
 
-  if (hasStory && !isSeeking) print(await session.do({ kind: "story" }));
-  const greeting = await session.do({ kind: isSeeking ? "continue" : "nodes" });
-  if (isSeeking && !session.hasShownDefect) {
-    warn(`${greeting.join()}. If this code still has it, allow more time, or use --step`);
-    return EXIT.unknown;
+    await runPrompt(session, signal);
+    return EXIT.valid;
+  } finally {
+    shared?.close();
+    await run.end().catch(() => undefined);
   }
-  // The output of a script is only what its commands return.
-  if (hasStory || process.stdin.isTTY) print(greeting);
-  else process.stderr.write(`${greeting.join("\n")}\n`);
+}
 
-  if (node !== undefined) session.at = node;
-  const commands = listCommands(hasStory).map(([word]) => word);
-  await runPrompt(
-    {
-      label: () => session.at,
-      parse: (line) => parseLine(line, nodes, hasStory),
-      complete: (line) => completeLine(line, { nodes, keys, commands }),
-      execute: (command) => session.do(command),
-      needsTerminal: ({ kind }) => kind === "exec",
-    },
-    signal,
+/** A script finds the HTTP addresses of the reference store in a file. Returns its lines. */
+async function writeAddresses(run: HeldRun, out: string): Promise<readonly string[]> {
+  const { nodes } = await describeCluster(run);
+  const lines = nodes.map(
+    ({ name, address }) => `  ${name}  http://${address?.host}:${address?.port}`,
   );
-  return EXIT.valid;
+  writeFileSync(join(out, "addresses.txt"), `${lines.join("\n")}\n`);
+  return lines;
+}
+
+async function attendJoined(id: string, shell: OpenedShell): Promise<number> {
+  const cluster = await joinCluster(id);
+  try {
+    requireNode(shell.node, cluster.nodes);
+    await runPrompt(new StoreSession(cluster, shell, shell.node), shell.signal);
+    return EXIT.valid;
+  } finally {
+    cluster.close();
+  }
+}
+
+async function attendReplay(replay: Replay, shell: OpenedShell): Promise<number> {
+  const { step, node, signal } = shell;
+  const observer = { warning: warn, note: warn };
+  const cluster = new ReplayedCluster(replay, { ...shell, observer });
+  const session = new StoreSession(cluster, shell);
+  try {
+    if (!step) warn("rerunning the story until the defect shows");
+    await cluster.start();
+
+    if (step) print(await session.do({ kind: "story" }));
+    const greeting = await session.do({ kind: step ? "nodes" : "continue" });
+    if (!step && cluster.defect === null) {
+      warn(`${greeting.join()}. If this code still has it, allow more time, or use --step`);
+      return EXIT.unknown;
+    }
+    print(greeting);
+
+    if (node !== undefined) session.at = node;
+    await runPrompt(session, signal);
+    return EXIT.valid;
+  } finally {
+    await cluster.end().catch(() => undefined);
+  }
 }

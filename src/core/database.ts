@@ -14,6 +14,7 @@ import type { TxnMapping, Workload } from "../workload/workload.js";
 import type { Client, Completion, Exchange } from "./client.js";
 import type { Parsed } from "./fields.js";
 import type { Guarantees } from "./guarantees.js";
+import type { HoldReply, HoldRequest } from "./hold.js";
 import type { Log } from "./log.js";
 import type { NetworkKind } from "./network.js";
 import type { Measurements, RunObserver } from "./observer.js";
@@ -373,6 +374,8 @@ export interface ClusterClients {
    * they always do.
    */
   readonly openLiteral?: ClusterClients["open"];
+  /** Sends a request of a person to its node. Without this method, a client of the test does that. */
+  readonly sendByHand?: (request: HoldRequest) => Promise<HoldReply>;
   /**
    * Called when an outage begins, so that both sides of a partition keep their clients, and a node
    * that is silent is not taken for a leader. Returns the function to call before the outage ends.

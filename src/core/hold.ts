@@ -9,20 +9,30 @@ import type { Completion } from "./client.js";
 import type { NodeDescription } from "./test-cluster.js";
 
 /**
- * Gets the event that has stopped the run, or the answer to the previous order, and resolves with the
- * next order. Until then the run stands still, and so does its clock.
+ * Gets an event of a held run. After a stop, and whenever the run is ready, it resolves with the next
+ * order. Until the order to go on, the run stands still, and so does its clock.
  */
-export type Attend = (event: HoldStop | HoldAnswer) => Promise<HoldOrder>;
+export type Attend = (event: HoldEvent) => Promise<HoldOrder | null>;
+
+export type HoldEvent =
+  | HoldStop
+  /** The run has begun an order, and takes the next meanwhile: one client need not wait for another. */
+  | { readonly kind: "ready" }
+  /** `order` is the position of the answered order among those that get answers, from 0. */
+  | { readonly kind: "answer"; readonly order: number; readonly answer: HoldAnswer };
 
 export type HoldOrder =
   /** The run goes on, at most until the defect with this signature has shown. */
-  | { readonly do: "run"; readonly until: "step" | "end"; readonly signature: string }
+  { readonly do: "run"; readonly until: "step" | "end"; readonly signature: string } | ClusterOrder;
+
+/** An order that gets an answer, and leaves the run where it is. */
+export type ClusterOrder =
   | { readonly do: "describe" }
   | HoldRequest
   /** A fault that does not `last` is reverted at once. */
   | { readonly do: "inject"; readonly fault: Fault; readonly lasts: boolean }
   | { readonly do: "revert"; readonly ids: readonly string[] }
-  | { readonly do: "start" | "resume"; readonly node: string };
+  | { readonly do: "start" | "resume" | "promote"; readonly node: string };
 
 export interface HoldRequest {
   readonly do: "request";
@@ -31,6 +41,18 @@ export interface HoldRequest {
   readonly key: string | null;
   readonly value: Json;
   readonly timeoutMs: number;
+  /** For a write: the `context` of the last read of its key. */
+  readonly context?: Json;
+}
+
+/** The outcome of a request. Only the reference store gives more than a completion. */
+export interface HoldReply extends Completion {
+  /** The causal context of a read. A write that has it replaces the siblings which were read. */
+  readonly context?: Json;
+  /** For a dump: the version of each value of each key, as text. */
+  readonly versions?: { readonly [key: string]: readonly string[] };
+  /** The error as a whole line, which says itself what has become of the request. */
+  readonly explanation?: string;
 }
 
 /** Why a run stands still. */
@@ -56,7 +78,7 @@ export type HoldStop = {
 export type HoldAnswer =
   | { readonly kind: "state"; readonly state: HeldState }
   /** `isOfStory` says whether the trials use this key. */
-  | { readonly kind: "reply"; readonly completion: Completion; readonly isOfStory: boolean }
+  | { readonly kind: "reply"; readonly reply: HoldReply; readonly isOfStory: boolean }
   /** `remarks` are what the faults that have ended say about their effect. */
   | { readonly kind: "done"; readonly remarks: readonly string[] }
   | { readonly kind: "refused"; readonly why: string };

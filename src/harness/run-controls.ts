@@ -14,6 +14,7 @@ export interface RunControls
     | "sought"
     | "known"
     | "measured"
+    | "skipsBaseline"
     | "reportsPass"
     | "progressMs"
     | "cancelsStart"

@@ -31,6 +31,7 @@ import { scaleTimeout } from "./modes/mode.js";
 import { findMode, MODE_NAMES, MODES, modeOf } from "./modes/modes.js";
 import { MATRIX_FAULTS } from "./modes/promises.js";
 import { RegisterClient } from "./register-client.js";
+import { sendByHand } from "./send-by-hand.js";
 import { findPlantedBug } from "./server/protocol/planted-bugs.js";
 import type { ProtocolConfig } from "./server/protocol/wire.js";
 import {
@@ -330,6 +331,7 @@ export function describeClients(test: ClientConfig, cluster: Reachable): Cluster
         home,
         mapping,
       ),
+    sendByHand: (request) => sendByHand((node, ms) => cluster.dial(node, ms), request),
     dump(home) {
       const client = new RegisterClient({
         home,

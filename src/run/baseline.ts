@@ -29,6 +29,7 @@ const RETRY_MS = 100;
 export async function measureBaseline(run: ConnectedRun): Promise<Baseline> {
   const { prober, clients } = run;
   const unknown = { services: [], failed: [], failAbsent: [], rate: null };
+  if (run.skipsBaseline) return { ...unknown, leader: null };
   if (prober === null) return { ...unknown, leader: await findLeader(run) };
 
   // Unless each node serves its own clients, a node that answers reads may never get any.

@@ -161,6 +161,7 @@ class Recording {
       checks: this.#checks,
       earlier: measured,
       mayLackEffects,
+      skipsBaseline: this.#options.skipsBaseline,
       openSource: (run) => (pickTrial ? new SearchSource(run, pickTrial) : new PlanSource(run)),
       onTrials: (trials) => this.#saveTrials(trials),
     });

@@ -38,6 +38,8 @@ export interface RunInput extends Omit<ResolvedTest, "loaded">, StartedDatabase 
   readonly makeRoom?: MakeRoom;
   /** Whether the faults may all be without effect, because other clusters can show that. Default: no. */
   readonly mayLackEffects?: boolean;
+  /** As in `RunOptions`. */
+  readonly skipsBaseline?: boolean;
   /** Present if a person attends the run. */
   readonly hold?: RunHold;
   readonly journal: UndoJournal;

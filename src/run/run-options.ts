@@ -25,6 +25,8 @@ export interface RunOptions {
   readonly allowUntested: boolean;
   /** Lets a person hold the run, and work with its cluster. Default: nobody does. */
   readonly attend?: Attend;
+  /** Whether no probe precedes the trials, for a cluster that only a person uses. Default: no. */
+  readonly skipsBaseline?: boolean;
   /** End the trials at the first detected violation. The final phase follows as usual. */
   readonly failFast?: boolean;
   /** The run ends as soon as the defect with this signature has shown, without its final phase. */

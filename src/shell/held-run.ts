@@ -1,24 +1,52 @@
 /** A run that stands still and takes orders, seen from the process that has started it. */
 
-import type { Attend, HoldAnswer, HoldOrder, HoldStop } from "../core/hold.js";
+import { PassThrough } from "node:stream";
+import type {
+  ClusterOrder,
+  HeldState,
+  HoldAnswer,
+  HoldEvent,
+  HoldOrder,
+  HoldStop,
+} from "../core/hold.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import type { RunControls } from "../harness/run-controls.js";
 import { IN_BACKGROUND } from "../harness/run-controls.js";
 import { runResolvedTest } from "../harness/run-test.js";
 
-type HoldEvent = Parameters<Attend>[0];
+/** The cluster on which a shell works. */
+export interface ShellCluster {
+  readonly nodes: readonly string[];
+  /** @throws ClusterGone */
+  ask(order: ClusterOrder): Promise<HoldAnswer>;
+}
 
-export class HeldRun {
-  /** Resolves when the cluster has started. Like every order, it resolves with null if the run has ended. */
-  readonly started: Promise<HoldStop | null>;
+/** The run has ended, which it does by itself only if it was interrupted or has lost its hosts. */
+export class ClusterGone extends Error {
+  constructor() {
+    super("the cluster has ended");
+  }
+}
+
+export class HeldRun implements ShellCluster {
+  readonly nodes: readonly string[];
+  /** Resolves when the cluster has started. Like every order, it rejects with `ClusterGone` if the run has ended. */
+  readonly started: Promise<HoldStop>;
   /** The directory of the run, once it has one. */
   dir: string | null = null;
   readonly #ending = new AbortController();
-  readonly #ended: Promise<null>;
-  #onEvent: (event: HoldEvent) => void = () => undefined;
-  #giveOrder: (order: HoldOrder) => void = () => undefined;
+  readonly #ended: Promise<unknown>;
+  /** The orders that the run has not taken yet. */
+  readonly #orders = new PassThrough({ objectMode: true });
+  readonly #taken: AsyncIterator<HoldOrder, null> = this.#orders[Symbol.asyncIterator]();
+  /** For each order that gets an answer: whoever waits for that. */
+  readonly #onAnswer: ((answer: HoldAnswer) => void)[] = [];
+  #onStop: (stop: HoldStop) => void = () => undefined;
+  /** The end of the latest order that changes the cluster. The next such order waits for it. */
+  #changed: Promise<unknown> = Promise.resolve();
 
   constructor(resolved: ResolvedTest, controls: RunControls & { readonly signal: AbortSignal }) {
+    this.nodes = resolved.test.nodes;
     const signal = AbortSignal.any([controls.signal, this.#ending.signal]);
     const run = runResolvedTest(resolved, {
       ...controls,
@@ -30,27 +58,25 @@ export class HeldRun {
         ...controls.observer,
         phase: (name, detail) => void (this.dir ??= name === "start" ? detail : null),
       },
-      attend: (event) =>
-        new Promise((giveOrder) => {
-          this.#giveOrder = giveOrder;
-          this.#onEvent(event);
-        }),
+      attend: (event) => this.#attend(event),
     });
     // A start that was cancelled fails.
-    this.#ended = run.then(
-      () => null,
-      (error: unknown) => (signal.aborted ? null : Promise.reject(error)),
-    );
-    this.started = this.#awaitEvent<HoldStop>();
+    this.#ended = run.catch((error: unknown) => (signal.aborted ? null : Promise.reject(error)));
+    this.started = this.#awaitStop();
   }
 
   /** Lets the run go on to its next stop. */
-  run(until: "step" | "end", signature: string): Promise<HoldStop | null> {
-    return this.#order<HoldStop>({ do: "run", until, signature });
+  run(until: "step" | "end", signature: string): Promise<HoldStop> {
+    this.#orders.write({ do: "run", until, signature } satisfies HoldOrder);
+    return this.#awaitStop();
   }
 
-  ask(order: Exclude<HoldOrder, { do: "run" }>): Promise<HoldAnswer | null> {
-    return this.#order<HoldAnswer>(order);
+  ask(order: ClusterOrder): Promise<HoldAnswer> {
+    if (order.do === "request" || order.do === "describe") return this.#send(order);
+
+    const answer = this.#changed.then(() => this.#send(order));
+    this.#changed = Promise.allSettled([answer]);
+    return answer;
   }
 
   /** Reverts all faults, and stops the cluster. */
@@ -59,15 +85,32 @@ export class HeldRun {
     await this.#ended;
   }
 
-  #order<Event extends HoldEvent>(order: HoldOrder): Promise<Event | null> {
-    const event = this.#awaitEvent<Event>();
-    this.#giveOrder(order);
-    return event;
+  async #attend(event: HoldEvent): Promise<HoldOrder | null> {
+    if (event.kind === "answer") {
+      this.#onAnswer[event.order]!(event.answer);
+      return null;
+    }
+    if (event.kind === "stop") this.#onStop(event);
+    return (await this.#taken.next()).value;
   }
 
-  #awaitEvent<Event extends HoldEvent>(): Promise<Event | null> {
-    // The cast follows `Attend`: a stop follows the order to run, and an answer any other.
-    const event = new Promise<Event>((resolve) => (this.#onEvent = (one) => resolve(one as Event)));
-    return Promise.race([event, this.#ended]);
+  #send(order: ClusterOrder): Promise<HoldAnswer> {
+    this.#orders.write(order);
+    return this.#unlessEnded(new Promise((resolve) => this.#onAnswer.push(resolve)));
   }
+
+  #awaitStop(): Promise<HoldStop> {
+    return this.#unlessEnded(new Promise((resolve) => (this.#onStop = resolve)));
+  }
+
+  #unlessEnded<T>(event: Promise<T>): Promise<T> {
+    return Promise.race([event, this.#ended.then(() => Promise.reject(new ClusterGone()))]);
+  }
+}
+
+/** The nodes of a cluster, and its faults. */
+export async function describeCluster(cluster: Pick<ShellCluster, "ask">): Promise<HeldState> {
+  const answer = await cluster.ask({ do: "describe" });
+  if (answer.kind === "state") return answer.state;
+  throw new Error(answer.kind === "refused" ? answer.why : `unexpected answer: ${answer.kind}`);
 }

@@ -2,6 +2,7 @@
 
 import { once } from "node:events";
 import { readdirSync } from "node:fs";
+import { join } from "node:path";
 import { execa } from "execa";
 import { afterEach, expect, test } from "vitest";
 import { expectStatus, hideFolders, linesWith, shortenLists } from "../support/wording.js";
@@ -15,9 +16,12 @@ const QUORUM = "--nodes 3 --mode quorum --set quorum-timeout=2000";
 
 afterEach(() => {
   expect(listProcesses(dir)).toEqual([]);
-  expect(
-    readdirSync(dir).filter((name) => !/^kvtest-\d+$|^node-compile-cache$/.test(name)),
-  ).toEqual([]);
+  // The folders of sockets and of undo journals belong to all shells of a user.
+  const isShared = (name: string): boolean => /^kvtest-(?:nemesis-)?\d+$/.test(name);
+  const left = readdirSync(dir).flatMap((name) =>
+    isShared(name) ? readdirSync(join(dir, name)) : name,
+  );
+  expect(left.filter((name) => name !== "node-compile-cache")).toEqual([]);
 });
 
 const shell = async (node: string, lines: readonly string[], flags = QUORUM) => {
@@ -93,7 +97,7 @@ test("promote makes a node the leader", async () => {
     script,
     "--nodes 3 --set failover=manual,quorum-timeout=5000",
   );
-  expect(lines).toEqual(["ok", expect.stringMatching(/^(?:unreachable|reset): /), "ok", "ok"]);
+  expect(lines).toEqual(["ok", "failed: n1 did not become leader: it does not answer", "ok", "ok"]);
 });
 
 test("promote also makes a node the leader that has missed a write", async () => {
@@ -114,6 +118,32 @@ test("a second shell joins the cluster of the first, which stops it at Ctrl-C", 
   expect((await shell("n2", ["get x"], `--join ${first.pid}`)).lines).toEqual(["1"]);
   first.kill("SIGINT");
   expect((await first).exitCode).toBe(0);
+});
+
+test("a joined shell is answered while a request of the first still waits", async () => {
+  const flags = "--nodes 2 --mode quorum --set quorum-timeout=1m --timeout 60000";
+  const first = execa(process.execPath, [program, "shell", ...flags.split(" ")], options);
+  first.stdin.end("pause n2\nput x 1\n");
+  await once(first.stdout, "data");
+  expect((await shell("n1", ["resume n2"], `--join ${first.pid}`)).lines).toEqual(["ok"]);
+  expect((await first).stdout).toBe("ok\nok");
+});
+
+test("a write replaces the siblings that the shell has read, also at another node", async () => {
+  const conflict = ["partition n1", "put x a", "at n2", "put x b", "dump all", "heal", "delay 4s"];
+  const { lines } = await shell(
+    "n1",
+    [...conflict, "get x", "at n1", "put x c", "get x"],
+    "--nodes 2 --mode gossip --set versioning=vector-clock",
+  );
+  expect(lines.slice(3, 6)).toEqual(["    x", "n1  a [n1:1]", "n2  b [n2:1]"]);
+  expect(lines.slice(7)).toEqual([expect.stringMatching(/^. and . \(siblings\)$/), "ok", "c"]);
+});
+
+test("the reference store has fault, undo, log and exec, also if it is set up for transactions", async () => {
+  const script = ["fault pause n2", "undo", "undo", "exec n1 echo {name}", "log n1 1"];
+  const { lines } = await shell("n1", script, "--nodes 2 --set isolation=serializable");
+  expect(lines).toEqual(["ok", "ok", "no fault is in effect", "n1", expect.stringMatching(/^\{/)]);
 });
 
 test("an unknown node and a missing cluster exit with 254", async () => {

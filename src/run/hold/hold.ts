@@ -48,6 +48,8 @@ export class Hold implements RunHold {
   #held: Promise<void> | null = null;
   #operations: OpEvent[] = [];
   #omitted = 0;
+  /** The number of orders that have got an answer, or will. */
+  #orders = 0;
   #checkedEvents = 0;
   #cancelCheck = (): void => undefined;
 
@@ -204,8 +206,9 @@ export class Hold implements RunHold {
     const ended = once(run.interruption, "abort").then(() => null);
     let order = await Promise.race([this.#attend(stop), ended]);
     while (order !== null && order.do !== "run") {
-      const answer = await Promise.race([control.carryOut(order), ended]);
-      order = answer && (await Promise.race([this.#attend(answer), ended]));
+      const answered = { kind: "answer", order: this.#orders++ } as const;
+      void control.carryOut(order).then((answer) => this.#attend({ ...answered, answer }));
+      order = await Promise.race([this.#attend({ kind: "ready" }), ended]);
     }
     this.#order = order;
   }

@@ -14,7 +14,7 @@ import {
 } from "../../../nemesis/run-schedule.js";
 import type { Client } from "../../core/client.js";
 import type { ClusterClients } from "../../core/database.js";
-import type { HeldFault, HoldAnswer, HoldOrder, HoldRequest } from "../../core/hold.js";
+import type { ClusterOrder, HeldFault, HoldAnswer, HoldRequest } from "../../core/hold.js";
 import { hideSecrets } from "../../core/secrets.js";
 import { describeRecordedFault } from "../../diagnosis/fault-text.js";
 import type { EndableFaults, Run } from "../run-context.js";
@@ -68,7 +68,7 @@ export class ManualControl {
   }
 
   /** Never rejects: what goes wrong is the answer. */
-  async carryOut(order: Exclude<HoldOrder, { do: "run" }>): Promise<HoldAnswer> {
+  async carryOut(order: ClusterOrder): Promise<HoldAnswer> {
     try {
       switch (order.do) {
         case "describe": {
@@ -84,6 +84,8 @@ export class ManualControl {
         case "start":
         case "resume":
           return await this.#bringBack(order.do, order.node);
+        case "promote":
+          return await this.#promote(order.node);
         default:
           return order satisfies never;
       }
@@ -115,25 +117,25 @@ export class ManualControl {
     return test.nodes.map((name) => ({ name, address: cluster.directAddressOf?.(name) }));
   }
 
-  async #request({ node, f, key, value, timeoutMs }: HoldRequest): Promise<HoldAnswer> {
+  async #request(request: HoldRequest): Promise<HoldAnswer> {
+    const { node, f, key, value, timeoutMs } = request;
     const { database, tracker } = this.#run;
     const needed = f === "write" && value === null && this.#clients.openLiteral ? "delete" : f;
-    if (!database.support.operations.includes(needed)) {
-      return { kind: "refused", why: `the definition has no ${needed}` };
+    const { operations, lacks } = database.support;
+    if (!operations.includes(needed)) {
+      return { kind: "refused", why: lacks?.[needed] ?? `the definition has no ${needed}` };
     }
 
     // The store knows the keys of the trials under other names, and may have other values for them.
     const isOfStory = key !== null && tracker.keys.has(key);
-    const { open, openDirect = open, openLiteral = openDirect, dump } = this.#clients;
-    if (f === "dump" && this.#clients.openLiteral === undefined && dump !== undefined) {
-      return { kind: "reply", completion: await dump(node), isOfStory };
-    }
+    const { open, openDirect = open, openLiteral = openDirect, sendByHand } = this.#clients;
+    if (sendByHand) return { kind: "reply", reply: await sendByHand(request), isOfStory };
 
     const name = `${isOfStory} ${node}`;
     const client = this.#open.get(name) ?? (isOfStory ? openDirect : openLiteral)(node, null);
     this.#open.set(name, client);
-    const completion = await client.invoke({ process: -1, f, key, value, time: 0, timeoutMs });
-    return { kind: "reply", completion, isOfStory };
+    const reply = await client.invoke({ process: -1, f, key, value, time: 0, timeoutMs });
+    return { kind: "reply", reply, isOfStory };
   }
 
   async #inject(fault: Fault, lasts: boolean): Promise<HoldAnswer> {
@@ -163,6 +165,13 @@ export class ManualControl {
       if (outcome && wantsEvidence) remarks.push(hideSecrets(outcome.evidence));
     }
     return { kind: "done", remarks };
+  }
+
+  async #promote(node: string): Promise<HoldAnswer> {
+    const { system } = this.#run;
+    if (!system.promote) return { kind: "refused", why: "the store cannot change its leader" };
+    await system.promote(node);
+    return { kind: "done", remarks: [] };
   }
 
   /** Also for a node that has exited by itself, or is one of several that a fault has hit. */

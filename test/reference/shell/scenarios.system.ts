@@ -1,13 +1,13 @@
 import { expect, test } from "vitest";
-import { runScenario, type ScenarioResult } from "../../../src/reference/shell/run-scenario.js";
 import type { Scenario, ScenarioPart } from "../../../src/reference/shell/scenario.js";
+import { SCENARIOS } from "../../../src/reference/shell/scenarios.js";
+import { runScenario, type ScenarioResult } from "../../../src/shell/run-scenario.js";
 import {
   formatConclusion,
   formatScenarioPart,
   formatScenarioStep,
   formatScenarioTitle,
-} from "../../../src/reference/shell/scenario-text.js";
-import { SCENARIOS } from "../../../src/reference/shell/scenarios.js";
+} from "../../../src/shell/scenario-text.js";
 import { kvtest } from "../../cli/kvtest.js";
 import { testScenarios } from "./play-scenarios.js";
 
@@ -28,7 +28,6 @@ const runTestScenario = (scenario: Scenario): Promise<ScenarioResult> =>
   runScenario(scenario, {
     signal: new AbortController().signal,
     timeoutMs: 2_000,
-    onCluster: () => undefined,
     onPart: () => undefined,
     onStep: () => undefined,
   });

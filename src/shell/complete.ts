@@ -1,13 +1,10 @@
 /** Tab completion for `kvtest shell`: commands, names of nodes, and keys. */
 
-import { SHELL_COMMANDS } from "./command.js";
-
 export interface CompletionContext {
   readonly nodes: readonly string[];
   /** Keys that occurred in requests or replies. */
   readonly keys: Iterable<string>;
-  /** Default: those of the reference store. */
-  readonly commands?: readonly string[];
+  readonly commands: readonly string[];
 }
 
 const NODE_COMMANDS: ReadonlySet<string> = new Set([
@@ -31,7 +28,7 @@ const KEY_COMMANDS: ReadonlySet<string> = new Set(["get", "put", "cas", "del"]);
  */
 export function completeLine(
   line: string,
-  { nodes, keys, commands = Object.keys(SHELL_COMMANDS) }: CompletionContext,
+  { nodes, keys, commands }: CompletionContext,
 ): [completions: string[], part: string] {
   const [name = "", ...rest] = line.trimStart().split(/\s+/);
   if (rest.length === 0) {

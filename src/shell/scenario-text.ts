@@ -1,8 +1,8 @@
 /** Formats a scenario and its results for the terminal. */
 
-import { wrapAfter } from "../../../checker/base/text.js";
+import { wrapAfter } from "../../checker/base/text.js";
 import type { PartResult, ScenarioResult, StepResult } from "./run-scenario.js";
-import { formatStates } from "./session.js";
+import { formatStates } from "./state-text.js";
 
 const WIDTH = 100;
 

@@ -1,18 +1,20 @@
 /** Runs a scenario on a real cluster and compares every step with the expected result. */
 
-import { rmSync } from "node:fs";
-import { mkdtemp } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
-import { nameNodes } from "../../core/test-spec.js";
-import { describeProtocol } from "../reference.js";
-import { configureStore, formatStoreSetting } from "../settings.js";
-import { type ReferenceCluster, startReferenceCluster } from "../start-cluster.js";
-import { parseCommand } from "./command.js";
-import { ClusterControl } from "./control.js";
-import type { ExpectedState, Scenario, ScenarioPart, ScenarioStep } from "./scenario.js";
-import { formatStoredValues, ShellSession, type StoredValues } from "./session.js";
+import { requireDatabase } from "../config/load.js";
+import { formatStoreSetting } from "../reference/settings.js";
+import type {
+  ExpectedState,
+  Scenario,
+  ScenarioPart,
+  ScenarioStep,
+} from "../reference/shell/scenario.js";
+import { parseCommand } from "./commands.js";
+import { ClusterGone, HeldRun, type ShellCluster } from "./held-run.js";
+import { resolvePlainTest } from "./plain-test.js";
+import { openShellFolder } from "./shell-folder.js";
+import { formatStoredValues, type StoredValues } from "./state-text.js";
+import { type SessionOptions, StoreSession } from "./store-session.js";
 
 /** Timeout for an expected state. */
 const STATE_TIMEOUT_MS = 15_000;
@@ -57,7 +59,6 @@ export interface RunScenarioOptions {
   readonly signal: AbortSignal;
   /** Timeout for an expected state, ms. Default 15000. */
   readonly timeoutMs?: number;
-  readonly onCluster: (cluster: ReferenceCluster) => void;
   readonly onPart: (part: Omit<PartResult, "steps">) => void;
   readonly onStep: (step: StepResult, number: number) => void;
 }
@@ -92,42 +93,38 @@ const formatClusterFlags = (cluster: ScenarioPart["cluster"]): string =>
     .join(" ");
 
 async function runPart(part: ScenarioPart, options: RunScenarioOptions): Promise<PartResult> {
-  const { nodes: count, ...settings } = part.cluster;
-  const problems: string[] = [];
-  const placement = count === undefined ? {} : { nodes: nameNodes(Number(count)) };
-  const store = configureStore({ quorumTimeout: QUORUM_TIMEOUT, ...settings }, placement, problems);
-  if (problems.length > 0) throw new Error(`invalid cluster of a scenario: ${problems.join("; ")}`);
-
-  const { nodes, protocol } = store;
-  const dir = await mkdtemp(join(tmpdir(), "kvtest-scenario-"));
-  const cluster = await startReferenceCluster({ ...store, seed: SEED, dir });
-  options.onCluster(cluster);
-
-  const title = describeProtocol(protocol, nodes.length).join("; ");
+  const { nodes, ...settings } = part.cluster;
+  const set = { quorumTimeout: QUORUM_TIMEOUT, ...settings };
+  const { resolved, controls } = resolvePlainTest(await requireDatabase(), {
+    nodes,
+    set,
+    seed: SEED,
+  });
   const head = {
     text: part.text,
     nodes: `kvtest shell ${formatClusterFlags(part.cluster)}`,
-    cluster: title,
+    cluster: resolved.test.database.description.join("; "),
   };
   options.onPart(head);
 
-  const scenarioCluster = new ScenarioCluster(
-    nodes,
-    new ClusterControl(cluster, title),
-    options.timeoutMs ?? STATE_TIMEOUT_MS,
-  );
+  const { signal, timeoutMs = STATE_TIMEOUT_MS } = options;
+  const { out, guardian } = openShellFolder();
+  const run = new HeldRun(resolved, { ...controls, out, signal });
+  const session = { timeoutMs: REQUEST_TIMEOUT_MS, signal, guardian, hasTerminal: false };
+  const cluster = new ScenarioCluster(run, session, timeoutMs);
   const steps: StepResult[] = [];
   try {
+    await run.started;
     for (const step of part.steps) {
-      if (options.signal.aborted) break;
-      const result = await scenarioCluster.do(step);
+      if (signal.aborted) break;
+      const result = await cluster.do(step);
       steps.push(result);
       options.onStep(result, steps.length);
     }
+  } catch (error) {
+    if (!(error instanceof ClusterGone && signal.aborted)) throw error;
   } finally {
-    scenarioCluster.close();
-    await cluster.stop();
-    rmSync(dir, { recursive: true, force: true });
+    await run.end().finally(() => guardian.close());
   }
   return { ...head, steps };
 }
@@ -136,13 +133,13 @@ async function runPart(part: ScenarioPart, options: RunScenarioOptions): Promise
 class ScenarioCluster {
   readonly #nodes: readonly string[];
   readonly #timeoutMs: number;
-  readonly #clients: ReadonlyMap<string, ShellSession>;
+  readonly #clients: ReadonlyMap<string, StoreSession>;
 
-  constructor(nodes: readonly string[], control: ClusterControl, timeoutMs: number) {
+  constructor(cluster: ShellCluster, options: SessionOptions, timeoutMs: number) {
     this.#timeoutMs = timeoutMs;
-    this.#nodes = nodes;
+    this.#nodes = cluster.nodes;
     this.#clients = new Map(
-      nodes.map((at) => [at, new ShellSession({ control, at, timeoutMs: REQUEST_TIMEOUT_MS })]),
+      cluster.nodes.map((at) => [at, new StoreSession(cluster, options, at)]),
     );
   }
 
@@ -170,12 +167,8 @@ class ScenarioCluster {
     };
   }
 
-  close(): void {
-    for (const client of this.#clients.values()) client.close();
-  }
-
-  #execute(client: ShellSession, line: string): Promise<readonly string[]> {
-    const parsed = parseCommand(line, this.#nodes);
+  #execute(client: StoreSession, line: string): Promise<readonly string[]> {
+    const parsed = parseCommand(line, this.#nodes, false);
     if (!parsed.ok) throw new Error(`${line}: ${parsed.problem}`);
     return client.do(parsed.command);
   }
