@@ -43,7 +43,7 @@ import {
   findDrawnNeeds,
   hasSettings,
 } from "./drawn-faults.js";
-import { drawWalk, listMixes, type MixName } from "./mixes.js";
+import { drawWalk, listMixes } from "./mixes.js";
 import {
   actOnEachNode,
   CLIENT_TRIALS,
@@ -53,7 +53,7 @@ import {
   PLANNED_KINDS,
   upgradeEachNode,
 } from "./named-trials.js";
-import { listVariants } from "./shares.js";
+import { LOAD, listShares, listVariants, type Share } from "./shares.js";
 import { createNumbering } from "./written-plan.js";
 
 /** The calm time around the faults of a trial. About half of it comes before them. */
@@ -72,6 +72,9 @@ const USUAL_SHARE = 0.1;
 const WALKS = 4;
 /** A run with random trials tries a kind of fault this often before it counts as without effect. */
 const TRIES_MAX = 2;
+
+/** Random trials have plain data, no time for the long walk of `partial`, and faults under load of their own. */
+const ONLY_IN_SEARCHES = ["data", "partial", LOAD];
 
 /** The value of `--trials` that draws the trials, so that a run of a campaign can be repeated. */
 export const RANDOM_TRIALS = "random";
@@ -209,9 +212,9 @@ class PlanProgress {
     if (findCast().failover === undefined && measurement) yield* this.#runTrial(measurement);
 
     const cast = simulated ? shortenForSimulation(findCast(), input) : findCast();
-    const mixes = (hasWalks(input) ? listMixes(input) : [])
-      .filter(({ name }) => name !== "data" && name !== "partial")
-      .flatMap(({ name, share }) => Array<MixName>(2 * share).fill(name));
+    const shares = (hasWalks(input) ? listShares(input) : [])
+      .filter(({ name }) => !ONLY_IN_SEARCHES.includes(name))
+      .flatMap((one) => Array<Share>(2 * one.share).fill(one));
 
     let walkedMs = 0;
     let turn = 0;
@@ -219,9 +222,9 @@ class PlanProgress {
       const pick = createDraw(seed, turn, "random trial");
       const beganMs = this.#elapsedMs;
       const isWalkDue = turn === 0 ? pick("walk") < 0.5 : 2 * walkedMs <= beganMs;
-      if (isWalkDue && mixes.length > 0) {
+      if (isWalkDue && shares.length > 0) {
         // With a slow failover, a whole walk could outlast the campaign, and would then not count.
-        const walk = drawWalk(input, cast, { mix: pickOne(mixes, pick("mix")), number: turn });
+        const walk = pickOne(shares, pick("mix")).draw(cast, { number: turn });
         const limitMs = Math.max(timeLimitMs, cast.limitMs);
         yield* this.#runTrial(simulated ? walk : { ...walk, limitMs });
         walkedMs += this.#elapsedMs - beganMs;
