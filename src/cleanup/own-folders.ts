@@ -6,7 +6,6 @@ import { attempt } from "es-toolkit";
 import * as z from "zod";
 import { parseJson } from "../../checker/base/json.js";
 import { RAW_LOGS_MARK } from "../cluster/log-secrets.js";
-import { ANY_KVTEST } from "../core/own-command.js";
 import { SIGNATURE_FORM } from "../diagnosis/signature.js";
 import {
   CLUSTERS_DIR,
@@ -19,6 +18,7 @@ import { openRegularFile } from "../directory/run-directory.js";
 import { RESULTS_FILE } from "../record/records.js";
 import { PAGE_FILES } from "../report/page-summary.js";
 import { RERUNS_FILE } from "../rerun/log-file.js";
+import { ANY_KVTEST } from "../upgrade/commands.js";
 import { EARLIER_BASELINE_FILE, EARLIER_SHRUNK_FILE } from "../upgrade/reruns.js";
 
 /** The files in which a result has recorded the name of its folder. */

@@ -3,10 +3,10 @@
 import { relative } from "node:path";
 import { formatCount } from "../../checker/base/text.js";
 import { nameSituation } from "../../checker/run/situations.js";
-import { quoteArgument } from "../core/quote-argument.js";
+import { formatCommand } from "../core/own-command.js";
 import { SHORT_CONFIRMATION_MS } from "../diagnosis/defects.js";
 import { type DefectInGate, offerGate } from "../gate/rare-defect.js";
-import { formatRunCommand } from "../harness/run-test.js";
+import { locateStore } from "../harness/run-test.js";
 import type { Obstacle } from "../rerun/confirm.js";
 import type { EndedReruns } from "../rerun/rerun-defect.js";
 import { hasSameCode, looksAlike } from "../rerun/reruns.js";
@@ -25,7 +25,7 @@ export function adviseAfterReruns(ended: EndedReruns, inGate: DefectInGate | nul
   const like = inGate?.next;
   return {
     nextStep: `${rarity} ${offerGate(inGate)}`,
-    other: like ? `${formatRunCommand(ended.target.resolved)} --like ${quoteArgument(like)}` : null,
+    other: like ? formatCommand("run", locateStore(ended.target.resolved), "--like", like) : null,
   };
 }
 
@@ -109,7 +109,7 @@ function explainRemaining({ verdict, state, firstHit, target }: EndedReruns): st
   const rerunDir = firstHit?.run?.dir;
   const canMeasureAnew = !isComplete && !hasSameCode(version, state.version) && rerunDir;
   const anew = canMeasureAnew
-    ? ` To measure this code instead, run ${formatRunCommand(target.resolved)} --like ${quoteArgument(`${relative(".", rerunDir)}/${state.shape.signature}`)}`
+    ? ` To measure this code instead, run ${formatCommand("run", locateStore(target.resolved), "--like", `${relative(".", rerunDir)}/${state.shape.signature}`)}`
     : "";
   return `This is no fix. Your next change is compared with the same baseline.${anew}`;
 }

@@ -6,15 +6,14 @@ import { NodeStartError } from "../cluster/node.js";
 import { requireDatabase } from "../config/load.js";
 import { DB_OPTION, TEST_OPTIONS, withOptions } from "../config/options.js";
 import { requireResolved } from "../config/resolve-test.js";
-import { KVTEST } from "../core/own-command.js";
-import { quoteArgument } from "../core/quote-argument.js";
+import { formatCommand } from "../core/own-command.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import { HIDDEN } from "../core/secrets.js";
 import { chooseCommand, type TestSpec } from "../core/test-spec.js";
 import { describeSubject } from "../diagnosis/describe.js";
 import { describeRun } from "../diagnosis/result.js";
 import { readVerdict } from "../directory/run-directory.js";
-import { formatRunCommand } from "../harness/run-test.js";
+import { locateStore } from "../harness/run-test.js";
 import { type RunResult, runTest } from "../library/run.js";
 import type { FinishedRun } from "../run/result.js";
 import { exitCodeOf, UsageError } from "./exit.js";
@@ -123,7 +122,7 @@ export function repeatCommand(argv: readonly string[], seed: number): string {
     ...shown.filter((word) => word !== "--open"),
     ...(hasSeed ? [] : ["--seed", String(seed)]),
   ];
-  return [`${KVTEST} run`, ...words.map(quoteArgument)].join(" ");
+  return formatCommand("run", {}, ...words);
 }
 
 /** Runs the test and returns the exit code. `args` are the arguments that describe the test. */
@@ -172,7 +171,7 @@ async function runOnce(flags: Flags, args: readonly string[]): Promise<number> {
     const command =
       like === undefined
         ? repeatCommand(args, test.seed)
-        : `${formatRunCommand(resolved)} --like ${quoteArgument(like)}`;
+        : formatCommand("run", locateStore(resolved), "--like", like);
     const result = await runTest(resolved, {
       out,
       command,

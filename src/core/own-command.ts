@@ -1,9 +1,11 @@
-/** How the lines that kvtest prints call kvtest. */
+/** Writes the commands of kvtest that its output has. Until then they are data. */
 
 import { realpathSync } from "node:fs";
 import { delimiter, join } from "node:path";
 import { attempt } from "es-toolkit";
+import { toKebabCase } from "../../checker/base/text.js";
 import { packageFile } from "../../nemesis/host/package-file.js";
+import { quoteArgument } from "./quote-argument.js";
 
 /** Without its option, npx would fetch and run whatever the registry has under that name. */
 const THROUGH_NPX = "npx --no-install kvtest";
@@ -26,9 +28,18 @@ export function isOnPath(): boolean {
 /** The words with which each printed command begins. */
 export const KVTEST: string = isOnPath() ? "kvtest" : THROUGH_NPX;
 
-/** Matches those words in a line of any installation, and of any release. */
-export const ANY_KVTEST = /^(?:npx (?:--no-install )?)?kvtest(?= |$)/;
+/** The options that say where a store is. A command needs them beside the directory of a run. */
+export const STORE_OPTIONS = ["db", "dbBin", "dbImage", "hosts", "via"] as const;
+export type StoreOptions = { readonly [name in (typeof STORE_OPTIONS)[number]]?: string };
 
-/** Makes a stored line that goes through npx call this installation. Earlier releases let npx fetch. */
-export const adoptCommand = (line: string): string =>
-  line.startsWith("npx ") ? line.replace(ANY_KVTEST, KVTEST) : line;
+/** Such as `kvtest shell --db store.yaml --like runs/1`. `rest` are the words after the options of the store. */
+export function formatCommand(
+  verb: string,
+  store: StoreOptions,
+  ...rest: readonly string[]
+): string {
+  const options = STORE_OPTIONS.flatMap((name) =>
+    store[name] === undefined ? [] : [`--${toKebabCase(name)}`, store[name]],
+  );
+  return [KVTEST, verb, ...[...options, ...rest].map(quoteArgument)].join(" ");
+}

@@ -315,9 +315,10 @@ export function hideInCommand(command: string): string {
 export const hideInOptions = <T>(data: T): T =>
   replaceTexts(data, (text, field) => {
     if (field === "command" || field === "start") return hideInCommand(text);
+    if (field === "db") return hideByPattern(text);
     const isSetting = field.startsWith("set ");
     if (isSetting && isSecretName(field.slice("set ".length))) return HIDDEN;
-    return isSetting || field === "via" || field === "hosts"
+    return isSetting || ["via", "hosts", "dbBin", "dbImage"].includes(field)
       ? hideByPattern(hideNamed(text))
       : text;
   });

@@ -20,7 +20,7 @@ import { commitSchema } from "./commit.js";
 import { parseExpectation } from "./expectation.js";
 import { FORMAT } from "./format.js";
 import { NETWORKS } from "./network.js";
-import { adoptCommand } from "./own-command.js";
+import { STORE_OPTIONS } from "./own-command.js";
 import { DAY_MS } from "./trial.js";
 
 export type ParseResult<T> =
@@ -53,8 +53,7 @@ const command = z
   .regex(
     /^(?:npx (?:--no-install )?)?kvtest(?: (?:[\w./:,=@+-]|'[^']*'|\\')+)*$/,
     "expected a command line of kvtest",
-  )
-  .overwrite(adoptCommand);
+  );
 
 const words = z.array(text).readonly();
 
@@ -311,6 +310,8 @@ export const rerunCommand = z.strictObject({
   start: command,
   /** The argument of `--like`: the directory of a run, and perhaps the name of one of its defects. */
   like: text,
+  /** The values of the options in `start`, which say where the store is. Other commands need them too. */
+  store: z.partialRecord(z.enum(STORE_OPTIONS), text),
 });
 
 /** The parts of a command line that reruns a defect. */

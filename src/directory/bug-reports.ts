@@ -2,8 +2,7 @@
 
 import { join, relative } from "node:path";
 import { uniqBy } from "es-toolkit";
-import { KVTEST } from "../core/own-command.js";
-import { quoteArgument } from "../core/quote-argument.js";
+import { formatCommand } from "../core/own-command.js";
 import type { RunConfig } from "../core/test-spec.js";
 import { findTrace, type Trace } from "../diagnosis/trace.js";
 import { type LiteralRequests, renderBugReport } from "../report/bug-report.js";
@@ -23,8 +22,8 @@ export interface ReportedRun {
 export function writeBugReports(run: ReportedRun, violations: readonly ShownViolation[]): void {
   for (const defect of uniqBy(violations, ({ violation }) => violation.signature)) {
     const like = join(relative(".", run.dir), defect.violation.signature);
-    const store = run.config.rerun?.start.match(/ --db(?:-bin)? (?:[^\s']|'[^']*')+/g) ?? [];
-    const command = fence([`${KVTEST} report${store.join("")} --bug ${quoteArgument(like)}`], "sh");
+    const { db, dbBin } = run.config.rerun?.store ?? {};
+    const command = fence([formatCommand("report", { db, dbBin }, "--bug", like)], "sh");
     writeBugReport(
       run,
       defect,

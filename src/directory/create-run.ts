@@ -16,8 +16,8 @@ import { dirname, join, relative, resolve } from "node:path";
 import { FORMAT } from "../core/format.js";
 import { requireNoInput } from "../core/inputs.js";
 import type { RecordedMessage } from "../core/message.js";
-import { quoteArgument } from "../core/quote-argument.js";
-import { hideInCommand } from "../core/secrets.js";
+import { formatCommand, type StoreOptions } from "../core/own-command.js";
+import { hideInCommand, hideInOptions } from "../core/secrets.js";
 import type { RerunCommand, RunConfig } from "../core/test-spec.js";
 import { DEFAULT_OUT, RUN_FILES } from "./files.js";
 
@@ -56,27 +56,31 @@ export function createDirectory(out: string, id: string): string {
 
 /** A line with `--like` can be completed only once the directory of the run is known. */
 interface NewRun extends Omit<RunConfig, "id" | "command" | "like" | "rerun"> {
-  readonly command: string | Pick<RerunCommand, "start">;
-  readonly rerunStart?: string;
+  readonly command: string | Pick<RerunCommand, "store">;
+  readonly rerunStore?: StoreOptions;
 }
+
+/** The command that reruns the defect which `like` names, without its secrets. */
+export const describeRerun = (store: StoreOptions, like: string): RerunCommand =>
+  hideInOptions({ start: formatCommand("run", store), like, store });
 
 /** Creates the directory of a run with config.json and faults.json, and points `latest` to it. */
 export function createRun(
   out: string,
-  { command, rerunStart, ...config }: NewRun,
+  { command, rerunStore, ...config }: NewRun,
   id: string,
 ): { dir: string; config: RunConfig } {
   const unique = createDirectory(out, id);
   const dir = join(out, unique);
 
   const like = relative(".", dir);
-  const complete = (start: string): string =>
-    hideInCommand(`${start} --like ${quoteArgument(like)}`);
+  const complete = (store: StoreOptions): string =>
+    hideInCommand(formatCommand("run", store, "--like", like));
   const full: RunConfig = {
     ...config,
-    command: typeof command === "string" ? hideInCommand(command) : complete(command.start),
-    like: rerunStart && complete(rerunStart),
-    rerun: rerunStart === undefined ? undefined : { start: hideInCommand(rerunStart), like },
+    command: typeof command === "string" ? hideInCommand(command) : complete(command.store),
+    like: rerunStore && complete(rerunStore),
+    rerun: rerunStore && describeRerun(rerunStore, like),
     id: unique,
   };
 

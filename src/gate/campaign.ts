@@ -20,7 +20,7 @@ import { KVTEST } from "../core/own-command.js";
 import type { TestSource } from "../core/resolved-test.js";
 import { hideInCommand, hideInOptions } from "../core/secrets.js";
 import { requireValue, UsageError } from "../core/usage-error.js";
-import { formatRunCommand } from "../harness/run-test.js";
+import { locateStore } from "../harness/run-test.js";
 import type { Given } from "../option.js";
 import { findSeedOfPart, readPart, WHOLE } from "../record/parts.js";
 import { REFERENCE } from "../reference/reference.js";
@@ -109,7 +109,7 @@ const drawFrom =
     // Without the options of a suite, only the folder of the run can repeat it.
     const command = given
       ? `${KVTEST} run ${formatArguments(setting)} --seed ${seed}`
-      : { start: formatRunCommand(resolved) };
+      : { store: locateStore(resolved) };
     return { resolved, command };
   };
 

@@ -4,6 +4,7 @@ import { isEqual, sortBy } from "es-toolkit";
 import { formatCount, formatDuration } from "../../checker/base/text.js";
 import type { Untested } from "../../checker/run/completion.js";
 import { describeReached } from "../../checker/run/situations.js";
+import { formatCommand } from "../core/own-command.js";
 import { ADVICE } from "../diagnosis/advice.js";
 import {
   type Defect,
@@ -133,7 +134,8 @@ function renderAnswer(
 }
 
 function renderDefect(defect: Defect, place: number, test: ShownTest): Html {
-  const { title, text, baseline, dir, command } = defect;
+  const { title, text, baseline, dir, command, rerun } = defect;
+  const shell = rerun ? formatCommand("shell", rerun.store, "--like", rerun.like) : null;
   const heading = html`<span class="invalid">${labelDefect(place)}.</span> ${capitalize(title)}`;
   // A narrow screen has no room for the columns of a story, and wraps each of its paragraphs anew.
   const paragraphs = listParagraphs(text).map((lines) => lines.join("\n"));
@@ -143,7 +145,7 @@ function renderDefect(defect: Defect, place: number, test: ShownTest): Html {
 <div>${baseline ? html`<p>${describeBaseline(baseline)}</p>` : null}
 ${renderReportLink(dir, test.pageDir)}
 <p class="note">To reproduce it, or to confirm a fix:</p><pre tabindex="0">${command}</pre>
-${renderNextSteps({ command, bugReport: findPage(dir, test.pageDir, nameBugReport(defect.name)) ?? undefined })}</div>
+${renderNextSteps({ shell, bugReport: findPage(dir, test.pageDir, nameBugReport(defect.name)) ?? undefined })}</div>
 </article>`;
 }
 

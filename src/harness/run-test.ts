@@ -4,14 +4,14 @@ import { collectCommands } from "../cluster/commands.js";
 import { describeClock, openHosts } from "../cluster/open-hosts.js";
 import { HAS_PRIVATE_NETWORK, type Obstacle } from "../cluster/private-network.js";
 import { createPlan } from "../config/choose-plan.js";
-import { formatOptions, HOST_OPTIONS } from "../config/options.js";
+import { HOST_OPTIONS } from "../config/options.js";
 import { needsUserCode } from "../config/recorded.js";
 import { completeObserver, type RunObserver } from "../core/observer.js";
-import { KVTEST } from "../core/own-command.js";
+import { STORE_OPTIONS, type StoreOptions } from "../core/own-command.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import { hideInMessage } from "../core/secrets.js";
-import { readOptions } from "../option.js";
+import { formatValue, type GivenOptions, readOptions } from "../option.js";
 import type { FinishedRun } from "../run/result.js";
 import { keepProof } from "./keep-proof.js";
 import { chooseNetwork, requireResources } from "./requirements.js";
@@ -44,7 +44,7 @@ async function runWithDirectory(
     out = "runs",
     signal = new AbortController().signal,
     observer: given,
-    command = { start: formatRunCommand(resolved) },
+    command = { store: locateStore(resolved) },
     pickTrial,
     makeRoom,
     attend,
@@ -110,8 +110,7 @@ async function runWithDirectory(
         ...rest,
         out,
         command,
-        // The start of the command that repeats a trial of this run, for the advice in its report.
-        rerunStart: canRepeatTrials(resolved) ? formatRunCommand(resolved) : undefined,
+        rerunStore: canRepeatTrials(resolved) ? locateStore(resolved) : undefined,
         allowUntested: allowsUntested(resolved),
         observer,
         attend,
@@ -160,18 +159,12 @@ function formatRerun(resolved: ResolvedTest): string | undefined {
   return `${SEED_VARIABLE}=${resolved.test.seed} ${words.map(quoteArgument).join(" ")}`;
 }
 
-/** The command that repeats a run, up to its `--like`. */
-export function formatRunCommand({ test, loaded: { origin, options } }: ResolvedTest): string {
+/** The options that a command needs beside the directory of a run. */
+export function locateStore({ test, loaded: { origin, options } }: ResolvedTest): StoreOptions {
   const file = typeof origin?.database === "string" ? origin.database : undefined;
-  const { dbBin, dbImage, hosts, via } = options;
-  const words = formatOptions({
-    db: needsUserCode(test) ? file : undefined,
-    dbBin,
-    dbImage,
-    hosts,
-    via,
-  });
-  return [`${KVTEST} run`, ...words.map(quoteArgument)].join(" ");
+  const given: GivenOptions = { ...options, db: needsUserCode(test) ? file : undefined };
+  const named = STORE_OPTIONS.filter((name) => given[name] !== undefined);
+  return Object.fromEntries(named.map((name) => [name, formatValue(given[name])]));
 }
 
 const CANNOT_MOVE: Obstacle = {

@@ -25,7 +25,6 @@ import { isObject, parseJson } from "../../checker/base/json.js";
 import { commitSchema } from "../core/commit.js";
 import { FORMAT } from "../core/format.js";
 import { readInput, recordInput } from "../core/inputs.js";
-import { adoptCommand } from "../core/own-command.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import { hideInOptions } from "../core/secrets.js";
 import { UsageError } from "../core/usage-error.js";
@@ -34,6 +33,7 @@ import { readCommit } from "../directory/checkout.js";
 import { createDirectory, formatRunId } from "../directory/create-run.js";
 import { CLUSTERS_DIR } from "../directory/files.js";
 import { type RunningPrograms, readPrograms } from "../directory/programs.js";
+import { upgradeCommands } from "../upgrade/commands.js";
 import { refuseLaterFormat } from "../upgrade/formats.js";
 import { upgradeResults } from "../upgrade/results.js";
 import { PARTS_MAX, type Part, WHOLE } from "./parts.js";
@@ -115,12 +115,12 @@ export function readResultsFile<Line extends ResultsLine>(dir: string): ResultsF
   if (stored === undefined) return null;
 
   // The folder may have been moved. Its texts must not control a terminal.
-  const revise = (_: string, value: unknown): unknown =>
-    typeof value === "string"
-      ? adoptCommand(value)
-          .replaceAll(stored.dir, () => dir)
-          .replace(CONTROLS, "")
+  const revise = (field: string, given: unknown): unknown => {
+    const value = upgradeCommands(field, given);
+    return typeof value === "string"
+      ? value.replaceAll(stored.dir, () => dir).replace(CONTROLS, "")
       : value;
+  };
   const revised = JSON.parse(JSON.stringify(upgraded.lines), revise) as readonly Line[];
   const areValid = revised.map((line) => lineSchema.safeParse(line).success);
   const lines = revised.filter((_, i) => areValid[i]);

@@ -114,7 +114,13 @@ const attempt = z.object({
   outcome: z.enum(["pass", "fail", "unknown"]),
   because: z.string(),
   defects: z.array(
-    z.object({ name: z.string(), title: z.string(), story: texts, text: storyTextSchema }),
+    z.object({
+      name: z.string(),
+      title: z.string(),
+      story: texts,
+      text: storyTextSchema,
+      rerun: z.object(rerunCommand.omit({ start: true }).shape).nullish(),
+    }),
   ),
   violations: z.array(violationSchema),
   details: texts,

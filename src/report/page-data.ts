@@ -21,6 +21,7 @@ import { readCutLinks, readTargets } from "../../nemesis/absent-nodes.js";
 import type { FaultKind } from "../../nemesis/fault.js";
 import { nameCommit } from "../core/commit.js";
 import type { RecordedMessage } from "../core/message.js";
+import { formatCommand } from "../core/own-command.js";
 import { SIMULATED_FAULTS } from "../core/simulated-faults.js";
 import { chooseCommand, type RunConfig } from "../core/test-spec.js";
 import { ADVICE } from "../diagnosis/advice.js";
@@ -114,6 +115,9 @@ export const buildPageContent = (input: ReportInput): PageContent => {
           ? []
           : listDefects({ ...diagnosis, config, dir: null }).map((defect) => ({
               ...pick(defect, ["name", "title", "count", "trials", "command"]),
+              shell:
+                defect.rerun &&
+                formatCommand("shell", defect.rerun.store, "--like", defect.rerun.like),
               bugReport: input.bugReports?.get(defect.name),
             })),
       undecided: violations.length === 0 ? [] : listUndecided(verdict),

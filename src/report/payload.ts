@@ -87,6 +87,8 @@ export interface PageDetails {
 
 export interface DefectOnPage
   extends Pick<Defect, "name" | "title" | "count" | "trials" | "command"> {
+  /** The command line that stops at it, or null if it has no reruns. */
+  readonly shell: string | null;
   /** The address of its bug report. */
   readonly bugReport?: string;
 }

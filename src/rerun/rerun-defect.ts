@@ -11,8 +11,8 @@ import type { Excuse } from "../../checker/run/excuses.js";
 import { readRunRecord } from "../../checker/run/run-record.js";
 import { createJudgeOptions } from "../check/judge-options.js";
 import type { Measurements, RunObserver } from "../core/observer.js";
+import type { StoreOptions } from "../core/own-command.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
-import { hideInCommand } from "../core/secrets.js";
 import type { KnownDefect } from "../core/traits.js";
 import { isReadBack } from "../core/trial.js";
 import { requireValue, UsageError } from "../core/usage-error.js";
@@ -27,6 +27,7 @@ import { escapeInvisible } from "../diagnosis/format.js";
 import { abbreviateList } from "../diagnosis/outline.js";
 import { MISSED_LIMIT, sortByHarm } from "../diagnosis/signature.js";
 import { diagnose } from "../diagnosis/violations.js";
+import { describeRerun } from "../directory/create-run.js";
 import { readHistoryFile } from "../directory/history-file.js";
 import {
   findHistory,
@@ -35,7 +36,7 @@ import {
   readMessages,
 } from "../directory/run-directory.js";
 import { IN_BACKGROUND } from "../harness/run-controls.js";
-import { formatRunCommand } from "../harness/run-test.js";
+import { locateStore } from "../harness/run-test.js";
 import type { RunSummary } from "../record/cluster.js";
 import { listClusterRecords, type SearchRecord } from "../record/records.js";
 import { explainDefect, type JudgedCluster } from "../record/stories.js";
@@ -202,11 +203,7 @@ export async function rerunDefect(options: RerunOptions): Promise<EndedReruns> {
     reruns: own,
     isConfirmed: progress.verdict.confirmation?.isConfirmed === true,
   });
-  const { defect, further } = explainDefects(
-    state,
-    found,
-    hideInCommand(formatRunCommand(resolved)),
-  );
+  const { defect, further } = explainDefects(state, found, locateStore(resolved));
   return {
     ...progress,
     verdict: { ...progress.verdict, status },
@@ -301,14 +298,14 @@ function describeProgress(state: DefectState): Omit<RerunProgress, "leftMs"> {
 function explainDefects(
   state: DefectState,
   found: RunSummary,
-  start: string,
+  store: StoreOptions,
 ): Pick<EndedReruns, "defect" | "further"> {
   const { shape, log, version } = state;
   const { signature } = shape;
   const { baseline: measured, isShown } = judgeReruns(state);
   const baseline: Baseline | null = measured && describeMeasured(shape, log, measured);
   const locate = ({ dir, failures }: JudgedCluster, name: string) => ({
-    run: { command: found.command, rerun: { start, like: relative(".", dir!) || "." } },
+    run: { command: found.command, rerun: describeRerun(store, relative(".", dir!) || ".") },
     place: failures.findIndex((failure) => failure.signature === name),
   });
 

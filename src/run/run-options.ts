@@ -12,9 +12,9 @@ export interface RunOptions {
   /** The name of the folder of the run. Default: its start time. */
   readonly id?: string;
   /** The command line that repeats the run, including the seed; or its `start`, if `--like` and the run directory follow. */
-  readonly command: string | Pick<RerunCommand, "start">;
-  /** The `start` of `RunConfig.rerun`, if the trials of the run can be rerun. */
-  readonly rerunStart?: string;
+  readonly command: string | Pick<RerunCommand, "store">;
+  /** The `store` of `RunConfig.rerun`, if the trials of the run can be rerun. */
+  readonly rerunStore?: RerunCommand["store"];
   /** The suite and test that the run belongs to. */
   readonly suite?: SuiteTestReference;
   /** The host of each node, if `test.network` is "hosts". The hosts are closed at the end. */

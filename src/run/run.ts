@@ -52,7 +52,7 @@ export async function run(
     ...test,
     database: usesKeyPrefix ? { ...info, keyPrefix } : info,
     command: options.command,
-    rerunStart: options.rerunStart,
+    rerunStore: options.rerunStore,
     suite: options.suite,
   } as const;
   const { dir, config } = createRun(options.out, header, options.id ?? formatRunId(startedAt));

@@ -7,8 +7,8 @@ import type { Pattern } from "../../checker/pattern.js";
 import { FORMAT } from "../core/format.js";
 import type { TrialEnd } from "../core/trial.js";
 import { nameSignature } from "../diagnosis/signature.js";
+import { splitRerunCommand } from "./commands.js";
 import { readFields, readItems, readTexts } from "./formats.js";
-import { splitRerunCommand } from "./run.js";
 import { upgradeStoryLines, upgradeStoryText } from "./story.js";
 
 /**

@@ -1,32 +1,29 @@
 /** Upgrades the files of a run directory. */
 
-import { attempt } from "es-toolkit";
-import { split } from "shlex";
-import { isObject, type Json } from "../../checker/base/json.js";
+import { pick } from "es-toolkit";
+import { isObject, type JsonObject } from "../../checker/base/json.js";
 import { FORMAT } from "../core/format.js";
-import type { RerunCommand } from "../core/test-spec.js";
 import type { Purpose } from "../core/trial.js";
 import { parseWalk } from "../plan/walk-text.js";
+import { splitRerunCommand, upgradeCommands } from "./commands.js";
 import { readFields } from "./formats.js";
 import { FOR_EACH_NODE } from "./walk.js";
 
-/** `config.json` of both earlier releases says "format 2", and has the line of its reruns only as text. */
-export function upgradeConfig(config: unknown): unknown {
-  if (!isObject(config) || config["format"] !== 2) return config;
+/** Upgrades `config.json`. */
+export function upgradeConfig(stored: unknown): unknown {
+  if (!isObject(stored)) return stored;
 
+  const config = stored["format"] === 2 ? upgradeFormat2(stored) : stored;
+  const commands = JSON.stringify(pick(config, ["command", "like", "rerun"]));
+  return { ...config, ...readFields(JSON.parse(commands, upgradeCommands)) };
+}
+
+/** The file of both earlier formats says "format 2", and has the line of its reruns only as text. */
+function upgradeFormat2(config: JsonObject): JsonObject {
   // The faults of a run are recorded, so their interval is not needed.
   const { intervalMs: _interval, ...nemesis } = readFields(config["nemesis"]);
   const rerun = splitRerunCommand(config["like"]);
   return { ...config, format: FORMAT, nemesis, ...(rerun && { rerun }) };
-}
-
-/** The parts of a line such as `npx kvtest run --for 5m --like runs/1`. Undefined if it is another line. */
-export function splitRerunCommand(line: Json | undefined): RerunCommand | undefined {
-  const [start, argument] = typeof line === "string" ? line.split(" --like ") : [];
-  if (start === undefined || argument === undefined) return undefined;
-
-  const [like] = attempt(() => split(argument))[1] ?? [];
-  return like === undefined ? undefined : { start: start.replace(/ --for \d+m$/, ""), like };
 }
 
 /** Earlier versions named an instruction by a field with its main value, which is now in this field. */

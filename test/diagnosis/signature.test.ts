@@ -95,7 +95,7 @@ test("the line of a defect names it unless it is the first, and allows the time 
   const baseline = { hits: 6, reruns: 9, isComplete: true, passes: 20 };
 
   const told = { title: "", text: { steps: [], conclusion: "", excerpt: null }, dir: null };
-  const run = { command: like, rerun: { start: "npx kvtest run", like: "runs/a" } };
+  const run = { command: like, rerun: { start: "npx kvtest run", like: "runs/a", store: {} } };
   const findLine = (
     name: string,
     place: number,
@@ -136,7 +136,7 @@ test("a baseline says how long a confirmation takes, and whether measuring on wo
 
 test("a confirmation of hours that rests on one hit is not printed, and the line measures more", () => {
   const baseline = { hits: 1, reruns: 7, isComplete: false, passes: 2080, confirmMs: 170 * 60_000 };
-  const run = { command: "", rerun: { start: "npx kvtest run", like: "runs/a" } };
+  const run = { command: "", rerun: { start: "npx kvtest run", like: "runs/a", store: {} } };
   const text = { steps: [], conclusion: "", excerpt: null };
   const facts = { name: "lost-writes", title: "", text, dir: null, count: 1, trials: 1 };
 

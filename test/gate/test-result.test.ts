@@ -194,7 +194,7 @@ describe("a test with two defects", () => {
     trials: 9,
     story: ["1. No fault.", `2. The step of ${name}.`, ""],
     text: { steps: [], conclusion: "", excerpt: null },
-    rerun: { start: "npx kvtest run", like: `runs/${name}` },
+    rerun: { start: "npx kvtest run", like: `runs/${name}`, store: {} },
     dir: `runs/${name}`,
     command: `npx kvtest run --like runs/${name}`,
     baseline: null,

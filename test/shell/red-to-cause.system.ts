@@ -72,6 +72,7 @@ describe("a store that forgets its writes", { concurrent: false }, () => {
 
     expect(report).toMatch(/^STORE_TOKEN=\S+ .*node store\.mjs /m);
     expect(report).toContain("n1 killed.");
+    expect(report).toContain(`kvtest report --db kvtest.config.yaml --bug ${run}/lost-writes`);
     expect(report).toMatch(/^> PUT \/kvtest\w+\n(?:>.*\n)+< 200 ok$/m);
     expect(report).toMatch(/^> GET \/kvtest\w+\n< 404$/m);
     expect(report + read("requests.json") + read("report.html")).not.toContain(SECRET);

@@ -37,6 +37,18 @@ describe.each(FORMATS)("in %s", (format) => {
     expect((await kvtestHere(["report", "--list", "gate"], dir)).stdout).toContain("were lost");
   });
 
+  test("the bug report and the page of a gate name the store in their commands", async () => {
+    const { dir, failed } = copyStored(format);
+    const read = (name: string): string => readFileSync(join(dir, name), "utf8");
+    await kvtestHere(["report", failed], dir);
+    await kvtestHere(["ci", "--merge", "gate", "--html", "gate.html"], dir);
+
+    expect(read(`${failed}/bug-report-lost-writes.md`)).toContain(
+      "kvtest report --db kvtest.config.yaml --bug ",
+    );
+    expect(read("gate.html")).toContain(`kvtest shell --db kvtest.config.yaml --like ${failed}`);
+  });
+
   test("a failed gate is merged with its story, its count and its line to reproduce", async () => {
     const { dir, failed } = copyStored(format);
     const { exitCode, stdout } = await kvtestHere(
