@@ -1,9 +1,8 @@
 /** Formats the defects of a failure, in the same way for `run`, `ci`, `campaign` and `--like`. */
 
 import { join, relative, resolve } from "node:path";
-import { type Defect, describeBaseline, labelDefect } from "../diagnosis/defects.js";
-import { capitalize, escapeInvisible } from "../diagnosis/format.js";
-import type { Section } from "../diagnosis/sections.js";
+import type { ShownDefect } from "../diagnosis/defects.js";
+import { escapeInvisible } from "../diagnosis/format.js";
 import { RUN_FILES } from "../directory/files.js";
 
 /** So many defects get their stories. Each further one gets a line. */
@@ -16,49 +15,48 @@ const STORIES_MAX = 3;
  * @param shared lines about all of them, such as the answers of the test. They follow the stories.
  */
 export function formatDefects(
-  { defects, names }: Extract<Section, { kind: "defects" }>,
+  defects: readonly ShownDefect[],
   shared: readonly string[],
 ): readonly string[] {
   const [only] = defects;
   if (only && defects.length === 1) {
-    return ["", ...indent(formatStory(only)), ...shared, ...formatFields(only, names[0]!)];
+    return ["", ...indent(formatStory(only)), ...shared, ...formatFields(only)];
   }
 
   const stories = defects
     .slice(0, STORIES_MAX)
-    .flatMap((defect, place) => [
+    .flatMap((defect) => [
       "",
-      formatHeading(defect, place),
+      formatHeading(defect),
       ...indent(formatStory(defect).filter((line) => line !== "")),
-      ...formatFields(defect, names[place]!),
+      ...formatFields(defect),
     ]);
   const listed = defects
     .map(
-      (defect, place) =>
-        `${formatHeading(defect, place)} (${names[place]}): ${escapeInvisible(defect.command)}`,
+      (defect) => `${formatHeading(defect)} (${defect.tally}): ${escapeInvisible(defect.command)}`,
     )
     .slice(STORIES_MAX);
   return [...stories, ...(listed.length > 0 ? ["", ...listed] : []), "", ...shared];
 }
 
-const formatHeading = ({ title }: Defect, place: number): string =>
-  `${labelDefect(place)}. ${escapeInvisible(capitalize(title))}`;
+const formatHeading = ({ label, heading }: ShownDefect): string =>
+  `${label}. ${escapeInvisible(heading)}`;
 
 /** A story may come from a file that anyone could have written. */
-const formatStory = ({ story, baseline }: Defect): readonly string[] => [
+const formatStory = ({ story, measured }: ShownDefect): readonly string[] => [
   ...story.map((line) => line.replaceAll(/\p{Cc}/gu, "")),
-  ...(baseline ? [describeBaseline(baseline), ""] : []),
+  ...measured.flatMap((sentence) => [sentence, ""]),
 ];
 
 /** Paths and commands are not wrapped, so that they can be copied. */
-function formatFields(defect: Defect, label: string): readonly string[] {
-  const { dir, command, rerun, name } = defect;
+function formatFields(defect: ShownDefect): readonly string[] {
+  const { dir, command, rerun, name, tally } = defect;
   const report = dir === null ? null : relative(".", join(dir, RUN_FILES.report));
   const isOwn = [dir, `${dir}/${name}`].some(
     (own) => resolve(own ?? "") === resolve(rerun?.like ?? own ?? ""),
   );
   return [
-    `  defect     ${label}`,
+    `  defect     ${tally}`,
     ...(report === null
       ? []
       : [`  report     ${escapeInvisible(report)}${isOwn ? "" : " (a rerun of the line below)"}`]),

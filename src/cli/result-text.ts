@@ -15,7 +15,7 @@ import { abbreviateUntested, type Diagnosed, listGaps } from "../diagnosis/outli
 import { describeRun, type Result } from "../diagnosis/result.js";
 import { explainScore, type Scorecard } from "../diagnosis/scorecard.js";
 import { type Detail, isToldByStories, listSections, type Section } from "../diagnosis/sections.js";
-import { RUN_FILES } from "../directory/files.js";
+import { RUN_FILES, SWEEP_FILES } from "../directory/files.js";
 import { formatDefects, indent } from "./defects-text.js";
 import { describeNextStep } from "./pages.js";
 import { formatChecks, paint, type Style } from "./verdict-text.js";
@@ -40,7 +40,8 @@ export function formatResult(
   // The marks of the tests of a suite stand in a column.
   const painted = paint(style, status, test ? mark.padEnd(8) : mark);
   const headline = [subject, title].filter(Boolean).join(": ");
-  const heading = `${painted}${test ? " " : "  "}${escapeInvisible(headline)}`;
+  const gap = test ? " " : "  ";
+  const heading = (mark && painted + gap) + escapeInvisible(headline);
 
   const sections = listSections(result, detail).filter(isShown);
   const [first, ...others] = sections;
@@ -48,10 +49,12 @@ export function formatResult(
   // What all defects have in common stands between their stories and the lines that rerun them.
   const body =
     look.hasStories && first?.kind === "defects"
-      ? formatDefects(first, format(others))
+      ? formatDefects(first.defects, format(others))
       : format(sections);
   return [heading, ...body].join("\n");
 }
+
+const FILES = { ...RUN_FILES, story: RUN_FILES.report, page: SWEEP_FILES.page };
 
 interface Look {
   readonly style: Style;
@@ -64,7 +67,10 @@ function formatSection(section: Section, { style, detail, hasStories }: Look): r
   const columns = limitColumns(style);
   switch (section.kind) {
     case "reason":
-      return wrap(escapeInvisible(section.text), columns);
+      return escapeInvisible(section.text)
+        .split("\n")
+        .flatMap((line) => wrap(line, columns))
+        .map((line) => line.replaceAll("\u00a0", " "));
     case "defects":
       return indent(describeDefects(section.defects));
     case "trials":
@@ -96,7 +102,7 @@ function formatSection(section: Section, { style, detail, hasStories }: Look): r
       );
     case "file":
       return formatUnwrapped(section.label, [
-        relative(".", join(section.dir, RUN_FILES[section.label])),
+        relative(".", join(section.dir, FILES[section.label])),
       ]);
     case "line":
       return formatField(section.label, section.texts, style);

@@ -14,7 +14,6 @@ import { completeObserver } from "../core/observer.js";
 import { KVTEST } from "../core/own-command.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import { escapeInvisible } from "../diagnosis/format.js";
-import { abbreviateUntested, listGaps } from "../diagnosis/outline.js";
 import { createDirectory, formatRunId } from "../directory/create-run.js";
 import { SWEEP_FILES } from "../directory/files.js";
 import { runSweep } from "../library/sweep.js";
@@ -28,13 +27,14 @@ import {
   type SweepFlags,
   WORKLOAD,
 } from "../sweep/plan.js";
-import type { SweepReport } from "../sweep/report.js";
+import { describeRecommendation, type SweepReport } from "../sweep/report.js";
 import { describeSweep, formatSweepTable } from "../sweep/table.js";
 import type { WrittenSweep } from "../sweep/write-sweep.js";
 import { EXIT, exitCodeOf, warn } from "./exit.js";
 import { addProjectDatabase, allowOnly } from "./given-options.js";
 import { ProgressLine } from "./progress-line.js";
-import { describeSearch, relativePath } from "./progress-text.js";
+import { describeSearch } from "./progress-text.js";
+import { formatResult } from "./result-text.js";
 import { handleShutdown } from "./signals.js";
 import { addHiddenOptions, warnOfUnusedFields } from "./test-options.js";
 import { readTerminalStyle } from "./verdict-text.js";
@@ -192,9 +192,12 @@ const formatComparison = (report: SweepReport, width: number): readonly string[]
 ];
 
 function printResult({ dir, report }: WrittenSweep, { json }: Flags): void {
-  const result =
-    json === true ? JSON.stringify({ dir, ...report }) : formatResult(report, dir, readWidth());
-  process.stdout.write(`${result}\n`);
+  const style = { colour: false, columns: readWidth() };
+  const text =
+    json === true
+      ? JSON.stringify({ dir, ...report })
+      : `\n${formatResult(describeRecommendation(report, dir), style, "brief")}`;
+  process.stdout.write(`${text}\n`);
 }
 
 /** A sentence for each setting that has violated more than the table `before` shows. */
@@ -211,21 +214,3 @@ export function listLateViolations(before: SweepReport, after: SweepReport): rea
 
 const formatLines = (lines: readonly string[]): string =>
   lines.map((line) => escapeInvisible(line.replaceAll("\u00a0", " "))).join("\n");
-
-function formatResult(report: SweepReport, dir: string, width: number): string {
-  const { title, sentences, setting, story } = report.recommendation;
-  const label = "  not tested  ";
-  const untested = abbreviateUntested(
-    listGaps(setting === null ? [] : report.settings[setting]!.untested),
-    width - label.length,
-  );
-  return formatLines([
-    "",
-    title,
-    ...sentences.flatMap((text) => text.split("\n")).flatMap((line) => wrap(line, width)),
-    ...untested.map((line, i) => (i === 0 ? label : "").padEnd(label.length) + line),
-    ...(story === undefined ? [] : [`  story       ${relativePath(join(story, "report.html"))}`]),
-    `  page        ${relativePath(join(dir, SWEEP_FILES.page))}`,
-    ...(report.interrupted ? [`  continue    ${report.command}`] : []),
-  ]);
-}

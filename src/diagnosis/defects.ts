@@ -266,13 +266,35 @@ export function describeBaseline(baseline: Baseline): string {
     : `${frequency} so far. With so few, ${confirmation}.`;
 }
 
+/** A defect with all that is said about it. A medium only arranges these texts. */
+export interface ShownDefect extends Defect {
+  /** Its letter in the list. */
+  readonly label: string;
+  /** Its title, as the beginning of a sentence. */
+  readonly heading: string;
+  /** Its name, with its count if that says anything. */
+  readonly tally: string;
+  /** A sentence on how often reruns have shown it, or none if that has not been measured. */
+  readonly measured: readonly string[];
+}
+
+export const showDefects = (
+  defects: readonly Defect[],
+  describeTally: (defect: Defect) => string = describeCount,
+): readonly ShownDefect[] =>
+  defects.map((defect, place) => ({
+    ...defect,
+    label: labelDefect(place),
+    heading: capitalize(defect.title),
+    tally: describeTally(defect),
+    measured: defect.baseline ? [describeBaseline(defect.baseline)] : [],
+  }));
+
 /** All defects in full, as lines. */
-export const describeDefects = (defects: readonly Defect[]): readonly string[] =>
-  defects.flatMap((defect, place) => [
-    `${labelDefect(place)}. ${escapeInvisible(capitalize(defect.title))} (${describeCount(defect)})`,
-    ...defect.story.map((line) => line && `   ${line}`),
-    ...(defect.baseline ? [`   ${describeBaseline(defect.baseline)}`] : []),
-    `   reproduce: ${defect.command}`,
+export const describeDefects = (defects: readonly ShownDefect[]): readonly string[] =>
+  defects.flatMap(({ label, heading, tally, story, measured, command }) => [
+    `${label}. ${escapeInvisible(heading)} (${tally})`,
+    ...[...story, ...measured, `reproduce: ${command}`].map((line) => line && `   ${line}`),
     "",
   ]);
 

@@ -1,5 +1,5 @@
 /**
- * What a command has found: about a run, a history, a test of a suite, or the reruns of a defect.
+ * What a command has found: about a run, a history, a test of a suite, a sweep, or the reruns of a defect.
  * `sections.ts` says what is shown of it. Pure.
  */
 
@@ -13,7 +13,7 @@ import type { Violation } from "./violations.js";
 export interface Result {
   /** How it has ended for the user. A suite may expect a violation, or accept an unknown verdict. */
   readonly status: Validity;
-  /** The word for that, such as `INVALID` or `pass`. */
+  /** The word for that, such as `INVALID` or `pass`. Empty if the title says it. */
   readonly mark: string;
   /** What was tested. Null if kvtest has not recorded that. */
   readonly subject: string | null;
@@ -43,6 +43,15 @@ export interface Result {
   readonly test?: TestFacts;
   /** Present if it comes from the reruns of a defect. */
   readonly reruns?: RerunFacts;
+  /** Present if it is the recommendation of a sweep. `dir` then has its page, and `command` continues it. */
+  readonly sweep?: SweepFacts;
+}
+
+export interface SweepFacts {
+  /** Why this setting is recommended, or why none is. */
+  readonly reasons: readonly string[];
+  /** The run directory with the story against the setting that comes closest, or null. */
+  readonly story: string | null;
 }
 
 interface TestFacts {

@@ -22,22 +22,17 @@ import { describeReached, listSituationLines } from "../../checker/run/situation
 import { describeEffects } from "../../checker/run/tested.js";
 import { type Validity } from "../../checker/verdict.js";
 import type { NextStep } from "./advice.js";
-import { type Defect, describeCount, formatKnownList, type KnownResult } from "./defects.js";
+import { formatKnownList, type KnownResult, type ShownDefect, showDefects } from "./defects.js";
 import { type Diagnosed } from "./outline.js";
-import type { Result } from "./result.js";
+import type { Result, SweepFacts } from "./result.js";
 import { type Scorecard } from "./scorecard.js";
 import type { TrialTable } from "./trial-table.js";
 import type { IllustratedViolation, Violation } from "./violations.js";
 
 export type Section =
-  /** Why a single history has no verdict. */
+  /** Why a single history has no verdict, or one of the reasons for the recommendation of a sweep. */
   | { readonly kind: "reason"; readonly text: string }
-  /** `names` has the name of each defect, with its count if that says anything. */
-  | {
-      readonly kind: "defects";
-      readonly defects: readonly Defect[];
-      readonly names: readonly string[];
-    }
+  | { readonly kind: "defects"; readonly defects: readonly ShownDefect[] }
   | { readonly kind: "trials"; readonly table: TrialTable | null }
   | { readonly kind: "answers"; readonly scorecard: Scorecard; readonly verdict: Validity }
   /** What one history has shown. The table and the checks are null where they would be too much. */
@@ -56,8 +51,12 @@ export type Section =
       readonly untested: readonly Untested[];
       readonly reached: Reached | null;
     }
-  /** The report or the history in a run directory. */
-  | { readonly kind: "file"; readonly label: "report" | "history"; readonly dir: string }
+  /** The report or the history in a run directory. Of a sweep: the story against a setting, and its page. */
+  | {
+      readonly kind: "file";
+      readonly label: "report" | "history" | "story" | "page";
+      readonly dir: string;
+    }
   /** Sentences, and lines that the user copies. Neither is ever empty. */
   | ({ readonly kind: "line" } & Labelled)
   | ({ readonly kind: "command" } & Labelled);
@@ -77,9 +76,10 @@ export const isToldByStories = (result: Result, detail: Detail): boolean =>
   (result.reruns !== undefined || (result.status === "invalid" && result.verdict === "invalid"));
 
 export function listSections(result: Result, detail: Detail): readonly Section[] {
+  if (result.sweep) return listOfSweep(result, result.sweep);
   return isToldByStories(result, detail)
     ? [
-        ...listDefects(result),
+        ...listShownDefects(result),
         ...(result.run ? [{ kind: "trials", table: result.run.table } as const] : []),
         ...listAnswers(result),
         ...listRemarks(result, detail),
@@ -114,11 +114,20 @@ function listLabelled(kind: "line" | "command", label: string, said: readonly Sa
 const line = (label: string, ...said: readonly Said[]) => listLabelled("line", label, said);
 const command = (label: string, ...said: readonly Said[]) => listLabelled("command", label, said);
 
-function listDefects({ defects, reruns }: Result): readonly Section[] {
+function listShownDefects({ defects, reruns }: Result): readonly Section[] {
   // The trials of the run that has found a defect would read like a second count of the reruns.
-  const names = defects.map((defect) => (reruns ? defect.name : describeCount(defect)));
-  return defects.length === 0 ? [] : [{ kind: "defects", defects, names }];
+  const shown = showDefects(defects, reruns && (({ name }) => name));
+  return shown.length === 0 ? [] : [{ kind: "defects", defects: shown }];
 }
+
+/** The table of a sweep is no section, because it is also shown while the sweep runs. */
+const listOfSweep = (result: Result, { reasons, story }: SweepFacts): readonly Section[] => [
+  ...reasons.map((text): Section => ({ kind: "reason", text })),
+  ...listUntested(result),
+  ...(story === null ? [] : [{ kind: "file", label: "story", dir: story } as const]),
+  ...(result.dir === null ? [] : [{ kind: "file", label: "page", dir: result.dir } as const]),
+  ...command("continue", result.command),
+];
 
 const listAnswers = ({ outline: { scorecard }, verdict }: Result): readonly Section[] =>
   scorecard === undefined ? [] : [{ kind: "answers", scorecard, verdict }];
@@ -130,7 +139,7 @@ function listEvidence(result: Result, detail: Detail): readonly Section[] {
   const tested = [reached && describeReached(reached), outline.outcomes].filter(Boolean).join("; ");
   return [
     ...line("tested", tested),
-    ...(detail === "full" ? [...listSituations(reached), ...listDefects(result)] : []),
+    ...(detail === "full" ? [...listSituations(reached), ...listShownDefects(result)] : []),
   ];
 }
 
@@ -237,13 +246,13 @@ const quotesLog = ({ checker }: Violation): boolean => checker === "logs" || che
 
 /** Why a test has its outcome. */
 function listReasons(
-  { test, reason, status, verdict }: Result,
+  { test, reason, status, verdict, defects }: Result,
   detail: Detail,
 ): readonly Section[] {
   if (test === undefined) return [];
 
-  const isViolation = status === "invalid" && verdict === "invalid";
-  const why = reason || (detail === "full" && !isViolation ? test.because : "");
+  const hasStories = status === "invalid" && verdict === "invalid" && defects.length > 0;
+  const why = reason || (detail === "full" && !hasStories ? test.because : "");
   return [...line("why", ...why.split("\n")), ...line("flaky", test.flaky)];
 }
 

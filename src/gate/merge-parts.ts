@@ -5,7 +5,7 @@ import { KVTEST } from "../core/own-command.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import { UsageError } from "../core/usage-error.js";
 import { describeLeftOut, findParts, type LeftOut, listGaps } from "../record/choose-parts.js";
-import { hasOnlyKnown } from "../record/known.js";
+import { acceptKnown } from "../record/known.js";
 import { findChangeSince } from "../record/program-state.js";
 import {
   joinSearches,
@@ -15,6 +15,7 @@ import {
 } from "../record/records.js";
 import type { ResultsFile, ResultsHeader } from "../record/results-file.js";
 import { locateFailure, type RerunResults } from "../record/summary.js";
+import { selectClusters, weighRecords } from "../record/weigh.js";
 import { canConclude, concludeSearch } from "./conclusion.js";
 import type { FinishedSuite } from "./page.js";
 import {
@@ -93,9 +94,8 @@ function mergeTest(
   const searches = files.flatMap((file) => file.searches.filter((one) => one.test === test.name));
   const records = joinSearches(searches.map(selectEvidence));
   const clusters = listClusterRecords(records);
-  const hasViolation = clusters.some(
-    (one) => one.status === "invalid" && !hasOnlyKnown(searches[0]!.scope.known ?? [], one),
-  );
+  const weighed = weighRecords(records, acceptKnown(searches[0]?.scope.known));
+  const hasViolation = selectClusters(weighed, "failed").length > 0;
   if (clusters.length === 0 || (results.length === 0 && !hasViolation)) return results;
 
   const lastAttempts = results.map(({ attempts }) => attempts.at(-1)!);
@@ -121,7 +121,7 @@ function mergeTest(
 /** Of an attempt that the suite has made again, only the violations still count. */
 function selectEvidence({ records, wasRetried }: RecordedSearch): readonly SearchRecord[] {
   const settled = keepSettled(records);
-  const failed = listClusterRecords(settled).filter(({ status }) => status === "invalid");
+  const failed = selectClusters(weighRecords(settled), "failed").map(({ record }) => record);
   return wasRetried ? failed : settled;
 }
 

@@ -1,22 +1,18 @@
 /**
- * Says why an attempt at a test has not passed. The annotations of GitHub, the failures of JUnit and the
+ * Arranges the sections that say why an attempt at a test has not passed. The annotations of GitHub, the failures of JUnit and the
  * message of `toBeValid` all show these notices. Pure.
  */
 
 import { join, relative } from "node:path";
 import { wrap } from "../../checker/base/text.js";
 import { ADVICE } from "../diagnosis/advice.js";
-import {
-  type Defect,
-  describeBaseline,
-  describeCount,
-  describeKnown,
-  nameDefect,
-} from "../diagnosis/defects.js";
-import { capitalize, escapeInvisible, truncate } from "../diagnosis/format.js";
+import { describeKnown, nameDefect, type ShownDefect } from "../diagnosis/defects.js";
+import { escapeInvisible, truncate } from "../diagnosis/format.js";
+import { listSections, type Section } from "../diagnosis/sections.js";
 import { PLAIN_COLUMNS } from "../diagnosis/story-text.js";
 import { RUN_FILES } from "../directory/files.js";
-import type { Attempt } from "./test-result.js";
+import { describeTest } from "./describe-test.js";
+import { type Attempt, describeSingleAttempt } from "./test-result.js";
 
 /** One defect, or the reason why an attempt without a defect has not passed. */
 export interface Notice {
@@ -28,35 +24,35 @@ export interface Notice {
   readonly lines: readonly string[];
 }
 
-type EndedAttempt = Pick<
-  Attempt,
-  "outcome" | "because" | "defects" | "command" | "outline" | "nextStep"
->;
+const listOwnSections = (attempt: Attempt): readonly Section[] =>
+  listSections(describeTest(describeSingleAttempt("", attempt)), "full");
 
 /** Lists a notice for each defect of a failure, and otherwise a single one. A pass has none. */
-export function listNotices(attempt: EndedAttempt): readonly Notice[] {
-  const { outcome, defects } = attempt;
-  if (outcome === "pass") return [];
-  return defects.length > 0 ? defects.map(describeDefect) : [describeReason(attempt)];
+export function listNotices(attempt: Attempt): readonly Notice[] {
+  if (attempt.outcome === "pass") return [];
+  const sections = listOwnSections(attempt);
+  const defects = sections.find((section) => section.kind === "defects")?.defects;
+  return defects?.map(describeDefect) ?? [describeReason(sections)];
 }
 
 /** The known defects that have shown. They fail nothing. */
-export const listKnownNotices = ({ outline }: EndedAttempt): readonly Notice[] =>
-  (outline?.known ?? [])
-    .filter(({ count }) => count > 0)
-    .map((known) => {
+export const listKnownNotices = (attempt: Attempt): readonly Notice[] =>
+  listOwnSections(attempt)
+    .filter((section) => section.kind === "known")
+    .filter(({ known }) => known.count > 0)
+    .map(({ known }) => {
       const title = escapeInvisible(`Known: ${describeKnown(known)}`);
       return { defect: `known ${nameDefect(known.defect, known.trigger)}`, title, lines: [title] };
     });
 
-function describeDefect(defect: Defect): Notice {
-  const { name, story, baseline, dir, command } = defect;
-  const title = `${capitalize(defect.title)} (${describeCount(defect)})`;
+function describeDefect(defect: ShownDefect): Notice {
+  const { name, heading, tally, story, measured, dir, command } = defect;
+  const title = `${heading} (${tally})`;
   const lines = [
     title,
     "",
     ...story,
-    ...(baseline ? [describeBaseline(baseline)] : []),
+    ...measured,
     ...(dir === null ? [] : [`report: ${relative(".", join(dir, RUN_FILES.report))}`]),
     `reproduce: ${command}`,
   ];
@@ -67,15 +63,19 @@ function describeDefect(defect: Defect): Notice {
   };
 }
 
-function describeReason(attempt: EndedAttempt): Notice {
-  const { because, outline, command } = attempt;
-  const reasons = escapeInvisible(outline?.reason || because).split("\n");
-  const { nextStep } = outline ?? attempt;
-  const advice = nextStep ? [`what now: ${ADVICE[nextStep]}`] : [];
+function describeReason(sections: readonly Section[]): Notice {
+  const read = (label: string): readonly string[] =>
+    sections.flatMap((one) =>
+      "texts" in one && one.label === label ? one.texts.map(escapeInvisible) : [],
+    );
+  const reasons = read("why");
+  const advice = sections
+    .filter((section) => section.kind === "advice")
+    .map(({ step }) => `what now: ${ADVICE[step]}`);
   const lines = [...reasons, ...advice].flatMap((text) => wrap(text, PLAIN_COLUMNS));
   return {
     defect: null,
-    title: truncate(reasons[0]!, PLAIN_COLUMNS),
-    lines: [...lines, `reproduce: ${escapeInvisible(command)}`],
+    title: truncate(reasons[0] ?? "", PLAIN_COLUMNS),
+    lines: [...lines, ...read("reproduce").map((command) => `reproduce: ${command}`)],
   };
 }

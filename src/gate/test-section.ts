@@ -7,15 +7,12 @@ import { describeReached } from "../../checker/run/situations.js";
 import { formatCommand } from "../core/own-command.js";
 import { ADVICE } from "../diagnosis/advice.js";
 import {
-  type Defect,
-  describeBaseline,
-  describeCount,
   describeKnown,
   type KnownResult,
   labelDefect,
   listDistinct,
+  type ShownDefect,
 } from "../diagnosis/defects.js";
-import { capitalize } from "../diagnosis/format.js";
 import { NO_FAULTS } from "../diagnosis/outline.js";
 import { explainScore, type Score } from "../diagnosis/scorecard.js";
 import { listSections, type Section } from "../diagnosis/sections.js";
@@ -133,16 +130,16 @@ function renderAnswer(
   return html`<div><dt>${renderVerdictIcon(status)}${name}</dt><dd class="answer ${status}">${answer}</dd><dd class="note">${explainScore(score, verdict, scorecard)}</dd></div>`;
 }
 
-function renderDefect(defect: Defect, place: number, test: ShownTest): Html {
-  const { title, text, baseline, dir, command, rerun } = defect;
+function renderDefect(defect: ShownDefect, place: number, test: ShownTest): Html {
+  const { label, tally, text, measured, dir, command, rerun } = defect;
   const shell = rerun ? formatCommand("shell", rerun.store, "--like", rerun.like) : null;
-  const heading = html`<span class="invalid">${labelDefect(place)}.</span> ${capitalize(title)}`;
+  const heading = html`<span class="invalid">${label}.</span> ${defect.heading}`;
   // A narrow screen has no room for the columns of a story, and wraps each of its paragraphs anew.
   const paragraphs = listParagraphs(text).map((lines) => lines.join("\n"));
   return html`<article class="finding" id="${test.id}-${place}">
-<header>${test.renderHeading(heading)}<span class="note">${describeCount(defect)}</span></header>
+<header>${test.renderHeading(heading)}<span class="note">${tally}</span></header>
 <div class="lines" tabindex="0" role="group" aria-label="Story">${paragraphs.map((paragraph) => html`<div>${paragraph}</div>`)}</div>
-<div>${baseline ? html`<p>${describeBaseline(baseline)}</p>` : null}
+<div>${measured.map((sentence) => html`<p>${sentence}</p>`)}
 ${renderReportLink(dir, test.pageDir)}
 <p class="note">To reproduce it, or to confirm a fix:</p><pre tabindex="0">${command}</pre>
 ${renderNextSteps({ shell, bugReport: findPage(dir, test.pageDir, nameBugReport(defect.name)) ?? undefined })}</div>

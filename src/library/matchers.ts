@@ -16,8 +16,9 @@ import { explainFindings, listUndecided } from "../diagnosis/diagnosis-text.js";
 import { makeInert } from "../diagnosis/inert-text.js";
 import { diagnose, type IllustratedViolation } from "../diagnosis/violations.js";
 import { listNotices } from "../gate/notices.js";
+import { type Attempt, describeFailedAttempt } from "../gate/test-result.js";
 import type { FinishedRun } from "../run/result.js";
-import type { SuiteResult } from "./suite.js";
+import type { SuiteResult, SuiteTestResult } from "./suite.js";
 import type { SweepResult } from "./sweep.js";
 
 /**
@@ -163,13 +164,20 @@ const isSuiteResult = (given: unknown): given is SuiteResult =>
 const isSweepResult = (given: unknown): given is SweepResult =>
   typeof given === "object" && given !== null && "status" in given && "recommended" in given;
 
+/** The result that a program gets has only these parts of its last attempt. */
+const toAttempt = ({ outcome, because, command, defects }: SuiteTestResult): Attempt => ({
+  ...describeFailedAttempt(because, command, null),
+  outcome,
+  defects,
+});
+
 /** The tests that did not pass, with their defects. */
 function describeSuite({ tests, interrupted, page }: SuiteResult): string {
   const others = tests.filter(({ outcome }) => outcome !== "pass");
   return [
     `${tests.length - others.length} passed and ${others.length} did not${interrupted ? " before it was interrupted" : ""}`,
     ...others.flatMap((test) =>
-      listNotices(test).flatMap(({ lines: [first, ...rest] }) => [
+      listNotices(toAttempt(test)).flatMap(({ lines: [first, ...rest] }) => [
         "",
         `${test.name}: ${first}`,
         ...rest.map((line) => line && `   ${line}`),

@@ -21,6 +21,7 @@ import {
   describeDefects,
   listDistinct,
   type SuiteViolation,
+  showDefects,
   summarizeFailure,
 } from "../diagnosis/defects.js";
 import {
@@ -166,7 +167,7 @@ export function joinClusters(
     verdict: proven,
     defects,
     violations: found.map(({ violation }) => violation),
-    details: describeDefects(defects),
+    details: describeDefects(showDefects(defects)),
     otherDirs: scored.flatMap((run) => (run.dir === dir ? [] : (run.dir ?? []))),
     // What the nodes have logged counts even if the trials of their cluster do not.
     logged: [...new Set(all.flatMap(({ summary }) => summary?.logged ?? []))],

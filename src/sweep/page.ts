@@ -8,15 +8,17 @@ import { formatCount } from "../../checker/base/text.js";
 import { formatLatency } from "../../checker/run/performance-text.js";
 import { formatArguments, formatSetting } from "../config/axes.js";
 import { capitalize, formatList } from "../diagnosis/format.js";
+import { listSections, type Section } from "../diagnosis/sections.js";
 import { findPage, listPagesAbove } from "../directory/page-links.js";
 import { type Content, EMPTY_HTML, type Html, html } from "../report/chart/html.js";
 import { renderChart } from "../report/chart/svg-chart.js";
 import { renderVerdictIcon } from "../report/chart/verdict-icon.js";
+import { renderRemark } from "../report/remark.js";
 import { renderExperimentPage, renderExperimentTable, renderSection } from "../report/runs-page.js";
 import { renderProse } from "../report/sentence.js";
 import { listAxes, listSweepCharts } from "./charts.js";
 import { WISHES } from "./recommendation.js";
-import type { SweepReport } from "./report.js";
+import { describeRecommendation, type SweepReport } from "./report.js";
 import {
   findNeeded,
   isGuaranteed,
@@ -31,8 +33,12 @@ const CHART_WIDTHS = { wide: 570, narrow: 360 } as const;
 
 /** `dir` is the folder of the page. */
 export async function renderSweep(report: SweepReport, dir: string): Promise<string> {
-  const { settings, recommendation, faults } = report;
-  const [first = "", ...others] = recommendation.sentences;
+  const { settings, faults } = report;
+  const result = describeRecommendation(report, dir);
+  const sections = listSections(result, "full");
+  const [first = "", ...others] = sections
+    .filter((one) => one.kind === "reason")
+    .map(({ text }) => text);
 
   const charts: Html[] = [];
   for (const chart of listSweepCharts(report)) {
@@ -51,8 +57,8 @@ export async function renderSweep(report: SweepReport, dir: string): Promise<str
     tested: report.database,
     settings: settings.map(({ name }) => name).join(" · "),
     faults,
-    status: recommendation.status,
-    title: recommendation.title,
+    status: result.status,
+    title: result.title,
     because: first,
     more: others,
     facts: [
@@ -61,7 +67,7 @@ export async function renderSweep(report: SweepReport, dir: string): Promise<str
       html`<code>${formatArguments(report.fixed)}</code>`,
     ],
     sections: [
-      renderStory(report, dir),
+      html`${sections.map((section) => renderAdvice(section, report, dir))}`,
       renderGrid(report),
       renderSettings(report, dir),
       charts.length > 0
@@ -82,12 +88,14 @@ export async function renderSweep(report: SweepReport, dir: string): Promise<str
   });
 }
 
-/** Links the story against the setting that comes closest, if none is recommended. */
-function renderStory({ settings, recommendation }: SweepReport, dir: string): Html {
-  const { closest, story } = recommendation;
-  const href = findPage(story ?? null, dir);
-  if (closest === undefined || href === null) return EMPTY_HTML;
-  return html`<p><a href="${href}">The story against ${settings[closest]!.name}</a></p>`;
+/** Renders the sections that follow the reasons. What was not tested is in the details of each setting. */
+function renderAdvice(section: Section, report: SweepReport, dir: string): Content {
+  if (section.kind === "line" || section.kind === "command") return renderRemark(section);
+  if (section.kind !== "file" || section.label !== "story") return null;
+
+  const href = findPage(section.dir, dir);
+  const { name } = report.settings[report.recommendation.closest!]!;
+  return href && html`<p><a href="${href}">The story against ${name}</a></p>`;
 }
 
 /** The word that marks a setting, if the sweep has singled it out. */

@@ -2,6 +2,7 @@
 
 import { uniq } from "es-toolkit";
 import type { Commit } from "../core/commit.js";
+import type { Result } from "../diagnosis/result.js";
 import { listTrialRecords, type SearchRecord } from "../record/records.js";
 import type { SweepScope } from "./plan.js";
 import {
@@ -67,5 +68,26 @@ export function reportSweep(scope: SweepScope, state: SweepState): SweepReport {
       gaps.length > 0
         ? withholdRecommendation(gaps)
         : doubtUndeclared(recommendSetting(settings, interrupted), settings, undeclared),
+  };
+}
+
+/** What a sweep recommends. `dir` is its folder. */
+export function describeRecommendation(report: SweepReport, dir: string): Result {
+  const { status, title, sentences, setting, story = null } = report.recommendation;
+  return {
+    status,
+    mark: "",
+    subject: null,
+    title,
+    verdict: status,
+    reason: "",
+    defects: [],
+    violations: [],
+    outline: setting === null ? {} : { untested: report.settings[setting]!.untested },
+    logged: [],
+    advice: null,
+    dir,
+    command: report.interrupted ? report.command : null,
+    sweep: { reasons: sentences, story },
   };
 }
