@@ -103,7 +103,7 @@ type Shown = Placed & Pick<Example, "operations" | "picture" | "span">;
  * Tells what led to an occurrence. Returns null if that is about the whole run, as a missed limit
  * is, or if the history is from another tool that may have injected faults without recording them.
  */
-export function tellStory(shown: Shown, history: History, config: TestSpec | null): Story | null {
+export function buildStory(shown: Shown, history: History, config: TestSpec | null): Story | null {
   const { operations: proof, span = shown.trial === null ? null : shown } = shown;
   if (span === null) return null;
 

@@ -41,7 +41,7 @@ import { explainPattern, rankHarm } from "./patterns.js";
 import { checkerName } from "./result-schemas.js";
 import { MISSED_LIMIT, nameSignature } from "./signature.js";
 import { collectFaults } from "./spans.js";
-import { type Story, tellStory } from "./story.js";
+import { buildStory, type Story } from "./story.js";
 import {
   type Evidence,
   listSymptoms,
@@ -319,7 +319,7 @@ function describeDefect(defect: SymptomGroup, context: Context): IllustratedViol
   const { key, miss, causes, delivery } = example;
   const { what, why = [], operations, time, picture, span } = example.show();
   const keyPrefix = config?.database.keyPrefix;
-  const story = tellStory({ ...example, operations, picture, span }, history, config);
+  const story = buildStory({ ...example, operations, picture, span }, history, config);
 
   // Name the defect.
   const pattern = isSplit ? "split brain" : symptom.pattern;

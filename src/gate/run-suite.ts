@@ -10,7 +10,7 @@ import { openResultsFile } from "../record/results-file.js";
 import { PAGE_FILES } from "../report/page-summary.js";
 import { withRunner } from "../search/workers.js";
 import { type FinishedSuite, writeSuitePage } from "./page.js";
-import { runTest, type TestControls } from "./run-test.js";
+import { runSuiteTest, type TestControls } from "./run-test.js";
 import { listTrials, type SelectedSuite } from "./select-tests.js";
 import { interpretLines, readSuiteFile, type SuiteLine } from "./suite-file.js";
 import { describeFailure, INTERRUPTED, judgeSuite, type TestResult } from "./test-result.js";
@@ -103,7 +103,7 @@ export async function runSelectedSuite(
       const recorded = earlier?.results[results.length];
       const { result, hasEnded } = recorded
         ? { result: recorded, hasEnded: true }
-        : await runTest(run, {
+        : await runSuiteTest(run, {
             ...controls,
             selected,
             runner,

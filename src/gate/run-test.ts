@@ -87,7 +87,7 @@ const isSearch = ({ test, drawn, kept = [] }: SelectedTest): boolean =>
   test.resolved.test.nemesis.search === true || drawn !== undefined || kept.length > 0;
 
 /** `hasEnded` is false if the test was interrupted before it had proven a violation. */
-export async function runTest(
+export async function runSuiteTest(
   selected: SelectedTest,
   context: TestContext,
 ): Promise<{ readonly result: TestResult; readonly hasEnded: boolean }> {

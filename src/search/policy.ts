@@ -112,12 +112,12 @@ export const countProgress = (
   trials: listTrialRecords(state.records).length,
   clusters: state.others.length,
   parked: state.others.filter(({ isParked }) => isParked).length,
-  defects: listDefects(state.records).length,
+  defects: listFoundSignatures(state.records).length,
   leftMs: findTimeLeft(state, forMs),
 });
 
 /** The signatures of the defects that the records prove, each once. */
-const listDefects = (records: readonly SearchRecord[]): readonly string[] => [
+const listFoundSignatures = (records: readonly SearchRecord[]): readonly string[] => [
   ...new Set(
     listClusterRecords(records)
       .flatMap(({ summary }) => summary?.findings ?? [])
