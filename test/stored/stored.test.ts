@@ -37,16 +37,12 @@ describe.each(FORMATS)("in %s", (format) => {
     expect((await kvtestHere(["report", "--list", "gate"], dir)).stdout).toContain("were lost");
   });
 
-  test("the bug report and the page of a gate name the store in their commands", async () => {
+  test("the page of a gate names the store in its line for the shell", async () => {
     const { dir, failed } = copyStored(format);
-    const read = (name: string): string => readFileSync(join(dir, name), "utf8");
-    await kvtestHere(["report", failed], dir);
     await kvtestHere(["ci", "--merge", "gate", "--html", "gate.html"], dir);
 
-    expect(read(`${failed}/bug-report-lost-writes.md`)).toContain(
-      "kvtest report --db kvtest.config.yaml --bug ",
-    );
-    expect(read("gate.html")).toContain(`kvtest shell --db kvtest.config.yaml --like ${failed}`);
+    const page = readFileSync(join(dir, "gate.html"), "utf8");
+    expect(page).toContain(`kvtest shell --db kvtest.config.yaml --like ${failed}`);
   });
 
   test("a failed gate is merged with its story, its count and its line to reproduce", async () => {
@@ -103,6 +99,14 @@ test("a cluster of format 3 gives the walk that its release has kept", async () 
 
   expect(await kvtestHere(["keep", failed], dir)).toMatchObject({ exitCode: 0 });
   expect(readWalk("kvtest-walks")).toEqual(readWalk("kept/kvtest-walks"));
+});
+
+test("a run of format 3 gets a bug report that names its store", async () => {
+  const { dir, failed } = copyStored("format-3");
+  await kvtestHere(["report", failed], dir);
+
+  const report = readFileSync(join(dir, failed, "bug-report-lost-writes.md"), "utf8");
+  expect(report).toContain("kvtest report --db kvtest.config.yaml --bug ");
 });
 
 test("an unfinished part of format 3 is merged, and is no pass", async () => {
