@@ -124,7 +124,8 @@ async function runPart(part: ScenarioPart, options: RunScenarioOptions): Promise
   } catch (error) {
     if (!(error instanceof ClusterGone && signal.aborted)) throw error;
   } finally {
-    await run.end().finally(() => guardian.close());
+    await Promise.allSettled([run.end()]);
+    await guardian.close();
   }
   return { ...head, steps };
 }
