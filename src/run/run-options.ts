@@ -12,9 +12,9 @@ export interface RunOptions {
   /** The name of the folder of the run. Default: its start time. */
   readonly id?: string;
   /** The command line that repeats the run, including the seed; or its `start`, if `--like` and the run directory follow. */
-  readonly command: string | Pick<RerunCommand, "start">;
-  /** The `start` of `RunConfig.rerun`, if the trials of the run can be rerun. */
-  readonly rerunStart?: string;
+  readonly command: string | Pick<RerunCommand, "store">;
+  /** The `store` of `RunConfig.rerun`, if the trials of the run can be rerun. */
+  readonly rerunStore?: RerunCommand["store"];
   /** The suite and test that the run belongs to. */
   readonly suite?: SuiteTestReference;
   /** The host of each node, if `test.network` is "hosts". The hosts are closed at the end. */
@@ -25,6 +25,8 @@ export interface RunOptions {
   readonly allowUntested: boolean;
   /** Lets a person hold the run, and work with its cluster. Default: nobody does. */
   readonly attend?: Attend;
+  /** Whether no probe precedes the trials, for a cluster that only a person uses. Default: no. */
+  readonly skipsBaseline?: boolean;
   /** End the trials at the first detected violation. The final phase follows as usual. */
   readonly failFast?: boolean;
   /** The run ends as soon as the defect with this signature has shown, without its final phase. */
