@@ -21,9 +21,9 @@ export function findBlockedKeys(history: History, record: RunRecord): BlockedKey
   if (record.failover?.state === "never") return undefined;
 
   const outages = listOutages(history);
-  const hasMajority = ({ fromMs }: Outage, toMs: number): boolean => {
-    const beside = outages.filter((other) => other.fromMs < toMs && other.toMs > fromMs);
-    const away = new Set(beside.flatMap(({ nodes }) => nodes));
+  const hasMajority = (outage: Outage, atMs: number): boolean => {
+    const open = outages.filter(({ fromMs, toMs }) => fromMs <= atMs && atMs < toMs);
+    const away = new Set([outage, ...open].flatMap(({ nodes }) => nodes));
     return record.nodes.length - away.size >= majorityOf(record.nodes.length);
   };
 

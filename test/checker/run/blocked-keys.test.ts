@@ -11,7 +11,7 @@ function findBlocked(...story: Parameters<typeof recordStory>) {
   return findBlockedKeys(history, readRunRecord(history)!);
 }
 
-const BLOCKED = "cut n3, probe served partly, back n3";
+const BLOCKED = "cut n3, probe served partly, back n3 10";
 
 test("a key that stayed blocked beside a majority is named with its outage, and such outages are counted", () => {
   const blocked = findBlocked(`${BLOCKED}, kill n1, probe served partly, back n1`)!;
@@ -25,7 +25,7 @@ test("a key that stayed blocked beside a majority is named with its outage, and 
 test.each([
   ["every key was served", "cut n3, probe served, back n3"],
   ["most nodes were away", "kill n1+n2, probe served partly, back n1+n2"],
-  ["two faults took most nodes away", "kill n1, cut n3, probe served partly, back n3, back n1"],
+  ["two faults took most nodes away", "kill n1, cut n3, probe served partly, back n3 10, back n1"],
 ])("nothing is reported if %s", (_, story) => {
   expect(findBlocked(story)).toBeUndefined();
 });
