@@ -20,20 +20,15 @@ export function arrangeTurns(
   if (!isLimited) return [...essential, ...sortBy(others, [({ usualMs = 0 }) => -usualMs])];
 
   // A workload without any whole walk would not be tested.
-  const firsts = uniqBy(shares.filter(isDrawnMix), ({ workload }) => workload);
-  const [needed, optional] = partition(
-    others,
-    (share) => firsts.includes(share) && !essential.some((one) => isOfSameTest(one, share)),
-  );
+  const firsts = uniqBy([...essential, ...others].filter(nameWorkload), nameWorkload);
+  const [needed, optional] = partition(others, (share) => firsts.includes(share));
   const drawn = shuffle(optional, createDraw(seed, 0, "turns"), "order");
   return [...essential, ...needed, ...drawn.map((share) => ({ ...share, isOptional: true }))];
 }
 
-const isDrawnMix = (share: SubjectShare): boolean => "own" in share && !share.onlyMeasures;
-
-/** A kept walk says nothing about the test of its suite. */
-const isOfSameTest = (a: SubjectShare, b: SubjectShare): boolean =>
-  isDrawnMix(a) && a.workload === b.workload;
+/** The workload that a turn of the share tests. A kept walk and a measurement stand for none. */
+const nameWorkload = (share: SubjectShare): string | undefined =>
+  "own" in share && !share.onlyMeasures ? share.resolved.test.workload.name : undefined;
 
 /** How long the walk that a pass needs usually takes. */
 function estimateTurn(share: SubjectShare): number | undefined {

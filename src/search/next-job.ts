@@ -104,10 +104,15 @@ export function chooseJob(state: ShareState): JobLabel | null {
   const ofSearch = drawAmong(timed.filter(({ isSearch }) => isSearch));
   if (ofSearch !== null && isSearchBehind(uses, shares)) return ofSearch;
 
-  // A cluster keeps its subject if it can, but the optional walks keep their order.
+  // A cluster keeps its subject if it can. A new one takes a subject that no other works through, for which
+  // one would otherwise have to end. The optional walks keep their order.
+  const findSubject = (share: string) => shares.find(({ name }) => name === share)?.subject;
+  const busy = running.filter(({ job }) => isNeeded(job)).map(({ job }) => findSubject(job.share));
+  const savesStart = ({ share }: Lack): boolean =>
+    subject === null ? !busy.includes(findSubject(share)) : isOwn(share);
   const due = lacks.filter((lack) => isDue(lack) && !isTaken(lack) && isPossible(lack.share));
   const pressing = due.filter(({ isOptional }) => !isOptional);
-  const first = pressing.find(({ share }) => isOwn(share)) ?? pressing[0] ?? due[0];
+  const first = pressing.find(savesStart) ?? pressing[0] ?? due[0];
   if (first === undefined) return drawAmong(timed);
 
   const share = shares.find(({ name }) => name === first.share)!;

@@ -178,6 +178,25 @@ test("a gate with a limit ends in time, passes only with a takeover and the effe
   fc.assert(fc.property(fc.record(WORLDS), check), { numRuns: rounds(200) });
 });
 
+test("a limit spares a pass the mixes that only have clusters of their own, but not a further workload", () => {
+  const only = (trials: string, workload = "register") => {
+    const resolved = planReference({ mode: "raft", nodes: 3, nemesis: "partition", workload }, 1);
+    const nemesis = { ...resolved.test.nemesis, trials: trials.split(",") };
+    return { ...resolved, test: { ...resolved.test, nemesis } };
+  };
+  const subjects = [
+    { prefix: "", resolved: only("takeovers,usual"), weight: 1 },
+    { prefix: "", resolved: only("bulk"), weight: 1 },
+    { prefix: "counter: ", resolved: only("usual,busy", "counter"), weight: 1 },
+  ];
+  const turns = arrangeTurns(joinShares(subjects), { isLimited: true, seed: 1 });
+
+  expect(turns.filter(({ isOptional }) => !isOptional).map(({ name }) => name)).toEqual([
+    "takeovers",
+    "counter: usual",
+  ]);
+});
+
 const USUAL: World = {
   places: 4,
   slowness: 1,
