@@ -212,7 +212,7 @@ export const MIXES = {
   // Elections and commits. It stops no process, and mostly cuts between two messages, so it tries
   // the most orders of outages. Each absent node gets writes, so that the logs differ.
   quick: {
-    share: 5,
+    share: 6,
     isAllowed: ({ countsMessages, hasFailover }) => countsMessages && hasFailover,
     steps: times(10, {
       way: ["cut off"],
@@ -247,7 +247,7 @@ export const MIXES = {
   },
   // Races, reads at a lagging node, writes that are sent twice or half done, and logs that are buffered.
   busy: {
-    share: 1.5,
+    share: 1.25,
     isAllowed: () => true,
     steps: [
       ...times<Partial<Lists>>(4, {

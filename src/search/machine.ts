@@ -41,7 +41,7 @@ const CLUSTERS_PER_CORE = 4;
  * The slowdown does not show that the cores are used up, because Linux prefers a process that mostly
  * sleeps. Further clusters would then make no more outages, and only make requests time out.
  */
-const SATURATION = { clustersPerCore: 2, idleCores: 0.25 };
+const SATURATION = { clustersPerCore: 2, idleCores: 0.15 };
 /** The shares of the memory and the disk that stay free. Clusters grow after they were measured. */
 const FREE_SHARE = { toAdd: 0.5, toRemove: 0.25 };
 
