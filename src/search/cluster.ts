@@ -75,7 +75,7 @@ export const describeCluster = (cluster: Cluster, nowMs: number): ClusterState =
   number: cluster.number,
   subject: cluster.first.subject,
   group: cluster.first.group,
-  job: (cluster.job ?? cluster.successor)?.label ?? null,
+  job: cluster.job?.label ?? null,
   tookMs: nowMs - (cluster.jobBeganMs ?? cluster.startedMs),
   processorMs: measureJob(cluster),
   isStarting: cluster.jobBeganMs === null,

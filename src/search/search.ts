@@ -167,7 +167,7 @@ class Search {
     return isHalted ? null : policy.next(this.#describe(cluster));
   }
 
-  /** The job of a new cluster. Had the one before ended in vain, the next would end for the same job. */
+  /** The job of a new cluster. If one has ended for a job, the new one takes that, or others would end for it too. */
   takeJob(): Job | null {
     const handed = this.#handedOn.shift();
     const chosen = this.choose(null);
@@ -206,7 +206,10 @@ class Search {
       other.first.subject !== asking?.first.subject;
     const others = [...this.#clusters]
       .filter((other) => other !== asking)
-      .map((other) => describeCluster(hasClaim(other) ? other : { ...other, job: null }, nowMs));
+      .map((other) => {
+        const job = hasClaim(other) ? (other.job ?? other.successor ?? null) : null;
+        return describeCluster({ ...other, job }, nowMs);
+      });
     return {
       records: this.records,
       asking: asking && describeCluster(asking, nowMs),
