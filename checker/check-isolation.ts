@@ -291,7 +291,11 @@ const judgeLevels = (
   );
   for (const contradiction of contradictions) {
     const { level } = contradiction;
-    const { type, txns, explain } = describeContradiction(history, contradiction, explainBudget);
+    const { type, txns, explain } = describeContradiction(
+      { history, observed },
+      contradiction,
+      explainBudget,
+    );
     const tally = isForbidden(level) ? counts : tolerated;
     tally[type] = (tally[type] ?? 0) + 1;
     if (isForbidden(level)) candidates.push({ type, txns, explain });
@@ -485,7 +489,7 @@ const CONTRADICTIONS_MAX = 10;
 const WRITERS_MAX = 40;
 
 const describeContradiction = (
-  history: TxnHistory,
+  { history, observed }: { readonly history: TxnHistory; readonly observed: Observed },
   { part: whole, level, likeliest: given }: Contradiction,
   budget: RemainingSteps,
 ): Candidate => {
@@ -499,7 +503,10 @@ const describeContradiction = (
 
   // A derivation tries both orders of all versions, which only a minimal part can afford.
   const derivation = budget.left > 0 || core.txns <= WRITERS_MAX ? derive(core, level) : null;
-  const txns = [...part.id, ...findWitnesses(history, core, derivation)];
+  const txns = [
+    ...part.id,
+    ...findWitnesses(history, { core, derivation }, observed.decidingReaders),
+  ];
   const explained = explainContradiction(history, { txns, core, derivation, level: level.name });
 
   const because = `a read has several possible writers, and each choice leads to a contradiction. With the likeliest, ${explained.because}`;

@@ -23,6 +23,7 @@ import {
 import { type Committed, isMissedRow, OPEN_END } from "../isolation/committed.js";
 import { type Cycle, type Dependency, type Derivation, restsOn } from "../isolation/derivation.js";
 import type { ExplainedAnomaly, ShownEdge } from "../isolation/details.js";
+import type { VersionLists } from "../isolation/version-lists.js";
 import {
   formatElement,
   formatKey,
@@ -68,8 +69,8 @@ export const explainContradiction = (
  */
 export const findWitnesses = (
   history: TxnHistory,
-  core: Committed,
-  derivation: Derivation | null,
+  { core, derivation }: Pick<Contradiction, "core" | "derivation">,
+  decidingReaders: VersionLists["decidingReaders"],
 ): readonly number[] => {
   if (!core.cumulative) return [];
 
@@ -95,6 +96,13 @@ export const findWitnesses = (
     const isUsed = steps?.some((step) => step.kind === "ww" && step.version === version) ?? true;
     const isOrdered = version < versionStart[key]! + ordered[key]!;
     if (!isOrdered || (!isUsed && ended[writer] !== OPEN_END)) continue;
+
+    // Where reads contradict each other, any other one may have the element in another place.
+    const decider = decidingReaders.get(keyId[key]!);
+    if (decider !== undefined) {
+      if (!id.includes(decider) && !witnesses.includes(decider)) witnesses.push(decider);
+      continue;
+    }
 
     const element = mopTarget[findMops(id[writer]!, WRITE, keyId[key]!)[0]!]!;
     const shows = (txn: number): boolean =>

@@ -9,7 +9,7 @@ import { checkRows } from "./predicates.js";
 import { checkRegisterReads } from "./register-reads.js";
 import type { Separated } from "./repeats.js";
 import { checkDirtyUpdates, checkLostUpdates } from "./updates.js";
-import { versionLists } from "./version-lists.js";
+import { type VersionLists, versionLists } from "./version-lists.js";
 import { type Writers, writersOf } from "./writers.js";
 
 export interface Observed {
@@ -18,6 +18,8 @@ export interface Observed {
   /** The internal anomalies in which a transaction did not see its own write. */
   readonly missedOwnWrites: InferredAnomalies;
   readonly committed: Committed;
+  /** Empty for registers. */
+  readonly decidingReaders: VersionLists["decidingReaders"];
 }
 
 export const observe = ({ history, sources }: Separated): Observed => {
@@ -34,6 +36,7 @@ export const observe = ({ history, sources }: Separated): Observed => {
       writers,
       missedOwnWrites: missed,
       committed: committedTransactions(others, writers, null, sources),
+      decidingReaders: new Map(),
     };
   }
 
@@ -47,5 +50,6 @@ export const observe = ({ history, sources }: Separated): Observed => {
     writers,
     missedOwnWrites: missed,
     committed: committedTransactions(others, writers, versions),
+    decidingReaders: versions.decidingReaders,
   };
 };

@@ -27,6 +27,8 @@ export interface VersionLists {
    * the order.
    */
   readonly agreed: Int32Array;
+  /** For each key whose reads contradict each other, the transaction whose read gives the order. */
+  readonly decidingReaders: ReadonlyMap<number, number>;
 }
 
 const NO_ELEMENTS: readonly number[] = [];
@@ -35,10 +37,13 @@ const NO_ELEMENTS: readonly number[] = [];
 const NO_APPEND = -1;
 const SEVERAL_APPENDS = -2;
 
-/** Of several equally long reads that contradict each other, the first counts. */
+/**
+ * Of several equally long reads that contradict each other, the first counts. So every part of the
+ * history that has this read has the same order.
+ */
 export const versionLists = (history: TxnHistory, writers: Writers): VersionLists => {
   const { keys, lists, listKey } = history;
-  const observed = findLongestReads(history, writers);
+  const { observed, longestRead } = findLongestReads(history, writers);
   const onlyAppend = findOnlyAppends(history, writers);
 
   const longest = new Int32Array(keys).fill(-1);
@@ -46,7 +51,9 @@ export const versionLists = (history: TxnHistory, writers: Writers): VersionList
     const key = listKey[list]!;
     const best = longest[key]!;
     const bestLength = best < 0 ? 0 : observed[best]!;
-    if (observed[list]! > bestLength) longest[key] = list;
+    const winsTie =
+      best >= 0 && observed[list] === bestLength && longestRead[list]! < longestRead[best]!;
+    if (observed[list]! > bestLength || winsTie) longest[key] = list;
   }
 
   // If no read shows an element of a key, its order is still known if it has only one append.
@@ -64,7 +71,14 @@ export const versionLists = (history: TxnHistory, writers: Writers): VersionList
     const best = longest[listKey[list]!]!;
     return length === 0 || best === list ? length : agreedLength(lists[list]!, lists[best]!);
   });
-  return { order, position, observed, agreed };
+
+  const decidingReaders = new Map<number, number>();
+  for (let list = 0; list < lists.length; list++) {
+    if (agreed[list]! >= observed[list]!) continue;
+    const key = listKey[list]!;
+    decidingReaders.set(key, writers.mops.txnOf[longestRead[longest[key]!]!]!);
+  }
+  return { order, position, observed, agreed, decidingReaders };
 };
 
 /** The length of the longest common prefix. */
@@ -74,20 +88,23 @@ export const agreedLength = (a: readonly number[], b: readonly number[]): number
   return i;
 };
 
+/** For each list, the length of its longest read, and the first micro-operation that read as much. */
 const findLongestReads = (
   { txnType, mopTarget, mopLength, lists }: TxnHistory,
   { mops }: Writers,
-): Int32Array => {
+): { readonly observed: Int32Array; readonly longestRead: Int32Array } => {
   const { reads, txnOf } = mops;
-  const longest = new Int32Array(lists.length);
+  const observed = new Int32Array(lists.length);
+  const longestRead = new Int32Array(lists.length);
   for (let i = 0; i < reads.length; i++) {
     const mop = reads[i]!;
     const list = mopTarget[mop]!;
-    if (list >= 0 && txnType[txnOf[mop]!] !== FAIL) {
-      longest[list] = Math.max(longest[list]!, mopLength[mop]!);
+    if (list >= 0 && txnType[txnOf[mop]!] !== FAIL && mopLength[mop]! > observed[list]!) {
+      observed[list] = mopLength[mop]!;
+      longestRead[list] = mop;
     }
   }
-  return longest;
+  return { observed, longestRead };
 };
 
 /**

@@ -164,6 +164,18 @@ describe("everyday transactions:", () => {
     expect(sentences.join()).not.toContain("as [3], with 6");
   });
 
+  test("where reads contradict each other, a cycle of appends has the read that orders them", () => {
+    const picture = serially(
+      "append x 4",
+      "append x 3",
+      "r x [4 3]",
+      "append x 5, append x 6",
+      "r x [3 5 6]",
+    );
+    const [cycle] = lists(picture, { consistency: ["strong-read-uncommitted"] }).details.anomalies;
+    expect(cycle!.transactions.map(({ value }) => value)).toContainEqual([["r", "x", [3, 5, 6]]]);
+  });
+
   test("a deleted key reads as missing, and not as its old value", () => {
     expect(registers(serially("w x 1", "w x", "r x")).status).toBe("valid");
     expect(registers(serially("w x 1", "w x", "r x 1")).status).toBe("invalid");
