@@ -40,7 +40,7 @@ export function findLockContext(
   // Any client may release a lock, so an acquire without its own release need not be the holder.
   const unreleased = earlier.filter(({ release }) => release === undefined);
   const isOwned = history.filter(isRelease).length === all.filter(hasEnded).length;
-  const isTakenTwice = shown.some((op) => op.f === "acquire" && !isRefused(op));
+  const isTakenTwice = shown.some(isAcquire);
   const holder = isTakenTwice && isOwned ? unreleased.at(-1) : undefined;
 
   const last = holder ?? earlier.at(-1);
@@ -56,6 +56,13 @@ export function findLockContext(
   };
 }
 
+/** An acquire by which the lock may have been held when `first` began. */
+export const findEarlierAcquire = (
+  history: readonly Operation[],
+  first: Operation,
+): Operation | undefined => history.findLast((op) => isAcquire(op) && endOf(op) < first.invoked);
+
+const isAcquire = (op: Operation): boolean => op.f === "acquire" && !isRefused(op);
 const isRelease = (op: Operation): boolean => op.f === "release" && !isRefused(op);
 const hasEnded = ({ release }: Holding): boolean => release !== undefined;
 
@@ -66,7 +73,7 @@ function listHoldings(history: readonly Operation[]): readonly Holding[] {
     if (isRelease(op)) {
       const holding = byClient.get(clientOf(op));
       if (holding !== undefined) holding.release ??= op;
-    } else if (op.f === "acquire" && !isRefused(op)) {
+    } else if (isAcquire(op)) {
       const holding = { acquire: op };
       holdings.push(holding);
       byClient.set(clientOf(op), holding);

@@ -17,7 +17,7 @@ import type { Pattern } from "../pattern.js";
 import { shownOperation } from "./counterexample.js";
 import { describeDeadEnds } from "./dead-ends.js";
 import { describeState, toJson } from "./describe-state.js";
-import { findLockContext, type LockContext } from "./lock-holders.js";
+import { findEarlierAcquire, findLockContext, type LockContext } from "./lock-holders.js";
 import { cutAtStart, cutWeight, findShortestCut, type ObjectCut } from "./object-cut.js";
 import {
   explainCut,
@@ -172,7 +172,26 @@ function explainState(finding: KeyViolation, shown: readonly Operation[]): Cause
   }
   const { operations, remark } = findLockContext(finding.shrunk.withReads, shown);
   const holders = [...new Set(operations)];
-  return { causes: [...holders, ...findCauses(finding, [...holders, ...shown])], remark };
+  return { causes: [...holders, ...findLockCauses(finding, [...holders, ...shown])], remark };
+}
+
+/**
+ * The latest other operations of a lock, with which the shown ones are illegal whether it was free
+ * or held before. None in between is dropped, because that alone would make the rest illegal.
+ */
+function findLockCauses(
+  { shrunk, isIllegal, budget }: KeyViolation,
+  shown: readonly Operation[],
+): readonly Operation[] {
+  const named = new Set(shown.map((op) => op.invoked));
+  const others = shrunk.withReads.filter((op) => !named.has(op.invoked));
+  const suffices = (more: readonly Operation[]): boolean => {
+    const proof = inOrder([...more, ...shown]);
+    const acquire = findEarlierAcquire(others, proof[0]!);
+    return isIllegal(proof) && (acquire === undefined || isIllegal([acquire, ...proof]));
+  };
+  const byEnd = others.toSorted((a, b) => endOf(a) - endOf(b));
+  return takeLatest(byEnd, suffices, budget);
 }
 
 /**
@@ -203,16 +222,25 @@ function findCauses(finding: KeyViolation, shown: readonly Operation[]): readonl
   const suffices = (more: readonly Operation[]): boolean =>
     isIllegal(inOrder([...more, ...needed, ...shown]));
 
-  // Take ever more of the latest operations until they suffice, then drop the needless ones.
-  for (let count = 0; ; count = 2 * count + 1) {
-    const latest = rest.slice(Math.max(0, rest.length - count));
-    if (count < rest.length && (budget.left <= 0 || !suffices(latest))) continue;
-    const fewest =
-      latest.length > MINIMIZED_MAX
-        ? latest
-        : minimize(latest, (candidate) => (suffices(candidate) ? candidate : null), budget);
-    return [...fewest, ...needed];
+  const latest = takeLatest(rest, suffices, budget);
+  const fewest =
+    latest.length > MINIMIZED_MAX
+      ? latest
+      : minimize(latest, (candidate) => (suffices(candidate) ? candidate : null), budget);
+  return [...fewest, ...needed];
+}
+
+/** Takes ever more of the last operations until they suffice. Without a budget, it takes all. */
+function takeLatest(
+  operations: readonly Operation[],
+  suffices: (latest: readonly Operation[]) => boolean,
+  budget: RemainingSteps,
+): readonly Operation[] {
+  for (let count = 0; count < operations.length && budget.left > 0; count = 2 * count + 1) {
+    const latest = operations.slice(operations.length - count);
+    if (suffices(latest)) return latest;
   }
+  return operations;
 }
 
 /**

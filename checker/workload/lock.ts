@@ -489,6 +489,12 @@ function findWrongTokens(holders: readonly Holder[]): readonly WorkloadFinding[]
     if (canComeAfter || !canComeBefore) return [];
 
     const because = `${nameClient(longest!)} got the fencing token ${longest!.token} for ${nameLock(holder)}, although ${nameClient(holder)} had held it before with the greater token ${holder.token}`;
-    return [{ kind: "decreasing tokens", because, proof: [holder.acquire, longest!.acquire] }];
+    // If `longest` got its answer first, only the length of its hold shows that it came second.
+    const { acquire, last, release, renewals, begunBy } = longest!;
+    const isAnsweredFirst = begunBy < holder.begunBy;
+    const hold = isAnsweredFirst ? [last, release].filter((op) => op !== null) : [];
+    const proof = [...new Set([holder.acquire, acquire, ...hold])];
+    const listRest = (): readonly Operation[] => (isAnsweredFirst ? renewals : []);
+    return [{ kind: "decreasing tokens", because, proof, listRest }];
   });
 }

@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 import { checkHistory, loadHistory } from "../../../checker/check-history.js";
 import { checkLinearizable } from "../../../checker/check-linearizable.js";
 import type { Json } from "../../../checker/history/event.js";
-import type { History, Operation } from "../../../checker/history/operation.js";
+import { endOf, type History, type Operation } from "../../../checker/history/operation.js";
 import type { ModelName } from "../../../checker/model/models.js";
 import { sentenceText } from "../../../checker/sentence.js";
 import { between, type Draw, drawn, forAll } from "../../support/drawn.js";
@@ -165,3 +165,47 @@ test.each(Object.keys(DEFINITIONS) as (keyof typeof DEFINITIONS)[])(
     expect(proofs).toBeGreaterThan(count / 50);
   },
 );
+
+/** A lock that forgets some of its changes. Any client may release it. */
+const FORGETFUL_LOCKS = drawn((draws, shorten) => {
+  let isHeld = false;
+  return generateHistory({
+    draws,
+    operations: shorten(12),
+    fail: 0,
+    request: () => ask(draws() < 0.5 ? "acquire" : "release"),
+    apply: ({ f }) => {
+      if (isHeld === (f === "acquire")) return false;
+      if (draws() < 0.8) isHeld = !isHeld;
+      return null;
+    },
+  });
+});
+
+function stepLock(isHeld: boolean, { f, result }: Operation): readonly boolean[] {
+  if (result === false) return isHeld || f === "release" ? [isHeld] : [];
+  return isHeld === (f === "acquire") ? [] : [!isHeld];
+}
+
+test("the proof against a lock with releases has no order, whoever held the lock before it", () => {
+  const count = 100 + rounds(3000);
+  let proofs = 0;
+  forAll(FORGETFUL_LOCKS, count, (history) => {
+    const [example] = checkLinearizable(history, { model: "lock" }).details.counterexamples;
+    expect(example === undefined).toBe(isLinearizable(history, false, stepLock));
+    if (example === undefined) return;
+
+    const shown = example.operations.map(({ invoked }) => invoked);
+    const operations = history.operations.filter(({ invoked }) => shown.includes(invoked));
+    const hasEarlierHolder = history.operations.some(
+      (op) => op.f === "acquire" && op.result !== false && endOf(op) < Math.min(...shown),
+    );
+    for (const isHeld of new Set([false, hasEarlierHolder])) {
+      expect(isLinearizable({ ...history, operations }, isHeld, stepLock), example.because).toBe(
+        false,
+      );
+    }
+    proofs++;
+  });
+  expect(proofs).toBeGreaterThan(count / 20);
+});

@@ -163,11 +163,17 @@ test("a history is invalid exactly if the holders cannot follow each other", () 
     if (status !== "invalid") return;
 
     // A finding shows the witness, so the holders whose grants it has must conflict by themselves.
-    const shown = history.operations
-      .filter(
-        ({ f, type, invoked }) => f === "acquire" && type === "ok" && witness.includes(invoked),
-      )
-      .map(({ process }) => holders[process]!);
+    // A release that it lacks may have come at once.
+    const isShown = (owner: number, name: string): boolean =>
+      history.operations.some(
+        ({ process, f, invoked }) => process === owner && f === name && witness.includes(invoked),
+      );
+    const shown = holders
+      .map(([asked, granted, released, token], owner): Holder => {
+        const isKnown = released === null || isShown(owner, "release");
+        return [asked, granted, isKnown ? released : granted, token];
+      })
+      .filter((_, owner) => isShown(owner, "acquire"));
     expect(isPossible(shown, fencing)).toBe(false);
   });
   expect(counts.least("valid", "invalid")).toBeGreaterThan(rounds(2_000));
