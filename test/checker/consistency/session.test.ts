@@ -11,6 +11,7 @@ import { createPramInput, saturateView } from "../../../checker/consistency/view
 import { between, type Draw, drawn, forAll, oneOf } from "../../support/drawn.js";
 import { rounds } from "../../support/rounds.js";
 import { cas, history, type Line, r, w } from "../staleness/histories.js";
+import { showProof } from "../workload/shown-proofs.js";
 import { BRUTE } from "./brute.js";
 
 /**
@@ -253,7 +254,7 @@ const randomSessions = (
 };
 
 test.each(SESSION_GUARANTEES)(
-  "%s: random histories match the definition",
+  "%s: random histories match the definition, and a proof alone is invalid too",
   (name: SessionGuarantee) => {
     const tally = { valid: 0, invalid: 0, unknown: 0 };
     const histories = drawn((draw, shorten) =>
@@ -270,7 +271,19 @@ test.each(SESSION_GUARANTEES)(
       const text = verdict.because;
       if (verdict.status === "unknown") expect(BRUTE["monotonic-reads"]!(random), text).toBe(false);
       else expect(verdict.status === "valid", text).toBe(BRUTE[name]!(random));
-      if (verdict.status === "invalid") expect(verdict.witness.length).toBeGreaterThan(0);
+      if (verdict.status !== "invalid") return;
+
+      // The proof has the writes that its reads returned, and breaks the guarantee by itself.
+      const { shown, story } = showProof(random, {
+        expectedChecks: ["consistency"],
+        consistency: [name],
+      });
+      const operations = random.operations.filter(({ invoked }) => shown.includes(invoked));
+      const written = operations.map(({ value }) => value);
+      for (const { f, result } of operations) {
+        if (f === "read" && result !== null) expect(written, story).toContain(result);
+      }
+      expect(BRUTE[name]!({ ...random, operations }), story).toBe(false);
     });
     console.log(name, tally);
     expect(Math.min(tally.valid, tally.invalid)).toBeGreaterThan(rounds(5));

@@ -62,6 +62,17 @@ const byDefinition = (given: History, kind: "regular" | "safe"): boolean => {
   });
 };
 
+/** The proof of a violation, and all writes that could explain its reads. */
+function isolateProof(given: History, kind: "regular" | "safe"): History {
+  const { witness } = checkWeakRegister(given, kind);
+  const shown = given.operations.filter(({ invoked }) => witness.includes(invoked));
+  const returned = shown.filter(({ f }) => f === "read").map(({ result }) => result);
+  const operations = given.operations.filter(
+    (op) => shown.includes(op) || (op.f === "write" && returned.includes(op.value)),
+  );
+  return { ...given, operations };
+}
+
 test("random histories match the definition, and atomic implies regular implies safe", () => {
   const tally = { atomic: 0, regular: 0, safe: 0, none: 0 };
   const histories = drawn((draw, shorten) =>
@@ -83,6 +94,11 @@ test("random histories match the definition, and atomic implies regular implies 
     expect(safe).toBe(byDefinition(random, "safe"));
     expect(!atomic || regular).toBe(true);
     expect(!regular || safe).toBe(true);
+    for (const kind of ["regular", "safe"] as const) {
+      if (!byDefinition(random, kind))
+        expect(byDefinition(isolateProof(random, kind), kind)).toBe(false);
+    }
+
     let strongest: "atomic" | "regular" | "safe" | "none" = "none";
     if (atomic) strongest = "atomic";
     else if (regular) strongest = "regular";

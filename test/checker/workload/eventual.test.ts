@@ -119,7 +119,7 @@ const isPossible = ({ operations }: History): boolean => {
     unsure.reduce((sum, delta, i) => sum + ((choice >> i) & 1) * delta, sure),
   );
   return operations
-    .filter(({ f }) => f === "read")
+    .filter(({ f, type }) => f === "read" && type === "ok")
     .every(({ result }) => sums.includes(Number(result)));
 };
 
@@ -131,6 +131,8 @@ test("eventual-counter: invalid exactly if no subset of the unknown additions ex
     const [first, second] = history.operations.slice(-2);
     const ifPossible = first!.result === second!.result ? "valid" : "unknown";
     expect(status).toBe(isPossible(history) ? ifPossible : "invalid");
+    if (status === "invalid")
+      expectCompleteProof(history, { name: "eventual-counter" }, isPossible);
   });
   expect(answers.least("valid", "invalid")).toBeGreaterThan(rounds(300));
 });

@@ -3,11 +3,13 @@
 import { expect, test } from "vitest";
 import { checkHistory, loadHistory } from "../../../checker/check-history.js";
 import { writeHistory } from "../../../checker/history/convert.js";
+import { withChanges } from "../../../checker/history/operation-columns.js";
 import { checkKafka } from "../../../checker/workload/kafka.js";
 import { between, drawn, forAll } from "../../support/drawn.js";
 import { rounds } from "../../support/rounds.js";
 import { events, inTurn } from "../history/in-turn.js";
 import { VerdictCounts } from "./random-history.js";
+import { showProof } from "./shown-proofs.js";
 
 const OFFSETS = [0, 1, 2, 3];
 const SENT = inTurn(
@@ -76,6 +78,24 @@ test("if one message of a transaction that timed out is polled, the others are d
   expect(judge("[[:send 7 10] [:send 7 11]]", poll(1, [0, 2]), poll(1, []))).toBe("unknown");
 });
 
+/**
+ * Asserts that the proof alone has the first error of the history. The sends that it lacks stay
+ * with an unknown outcome, so that no message becomes a phantom.
+ */
+function expectSameErrorInProof(text: string): void {
+  const { history } = loadHistory(text);
+  const { shown, story } = showProof(history, {
+    workload: { name: "kafka" },
+    expectedChecks: ["kafka"],
+  });
+  const alone = withChanges(history, ({ f, type, invoked }) => {
+    if (shown.includes(invoked) || type === "fail") return {};
+    return f === "send" || f === "txn" ? { type: "info", result: null } : null;
+  });
+  const [first] = checkKafka(history).details.errors;
+  expect(Object.keys(checkKafka(alone).details.counts), story).toContain(first!.kind);
+}
+
 /** A consumer with failures and timeouts that sometimes jumps, and whether it was bound not to. */
 const CONSUMERS = drawn((draw, shorten) => {
   const parts = [SENT, poll(2, OFFSETS)];
@@ -109,6 +129,34 @@ test("invalid exactly if a consumer leaves a position that it has", () => {
     const { status } = check(...parts);
     answers.add(status);
     expect(status).toBe(hasJumped ? "invalid" : "valid");
+    if (hasJumped) expectSameErrorInProof(parts.join("\n"));
   });
   expect(answers.least("valid", "invalid")).toBeGreaterThan(count / 20);
+});
+
+/** Concurrent transactions. Each sends two messages to a log of its own, and polls any of the logs. */
+const TRANSACTIONS = drawn((draw, shorten) => {
+  const clients = Array.from({ length: 1 + shorten(3) }, (_, client) => client);
+  const begin = (client: number): string =>
+    `${client} invoke txn [[:send ${client} 5] [:send ${client} 6] [:poll]]`;
+  const end = (client: number): string => {
+    const polled = clients
+      .filter((log) => draw() < (log === client ? 0.05 : 0.3))
+      .map((log) => `${log} [${draw() < 0.9 ? "[0 5] " : ""}[1 6]]`);
+    const type = draw() < 0.3 ? "info" : "ok";
+    return `${client} ${type} txn [[:send ${client} [0 5]] [:send ${client} [1 6]] [:poll {${polled.join(" ")}}]]`;
+  };
+  return events(...clients.map(begin), ...clients.map(end));
+});
+
+test("the proof against transactions alone has their error too", () => {
+  const errors = new VerdictCounts();
+  const count = 200 + rounds(2000);
+  forAll(TRANSACTIONS, count, (text) => {
+    const [first] = check(text).details.errors;
+    if (first === undefined) return;
+    errors.add(first.kind);
+    expectSameErrorInProof(text);
+  });
+  expect(errors.least("skip", "precommitted-read", "circular-read")).toBeGreaterThan(count / 100);
 });

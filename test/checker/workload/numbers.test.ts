@@ -83,7 +83,9 @@ for (const [name, check, signs] of [
       answers.add(verdict.status);
       const reported = verdict.details.errors.map(({ invoked }) => invoked);
       expect(reported).toEqual(wrong.map(({ invoked }) => invoked));
-      if (verdict.status === "invalid") expect(isLinearizable(history, 0, step)).toBe(false);
+      if (verdict.status !== "invalid") return;
+      expect(isLinearizable(history, 0, step)).toBe(false);
+      expectCompleteProof(history, { name }, (shown) => isLinearizable(shown, 0, step));
     });
     expect(answers.least("valid", "invalid")).toBeGreaterThan(rounds(2000));
   });

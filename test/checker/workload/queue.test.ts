@@ -10,6 +10,7 @@ import { rounds } from "../../support/rounds.js";
 import { inTurn } from "../history/in-turn.js";
 import { okRows } from "./ok-rows.js";
 import { generateHistory, historyOf, isLinearizable, VerdictCounts } from "./random-history.js";
+import { expectCompleteProof } from "./shown-proofs.js";
 
 interface Shape {
   readonly maxErrorRate: number;
@@ -80,8 +81,15 @@ test("total-queue: a correct bag is never invalid, and most errors of a faulty o
   forAll(queues({ maxErrorRate: 0.2, info: 0.1, bag: true }), rounds(4000), (history) => {
     const { status } = checkTotalQueue(history, { delivery: "exactly-once" });
     const right = isLinearizable(history, [], stepOf(true));
-    if (status === "invalid") expect(right).toBe(false);
     answers.add(`${status} ${right}`);
+    if (status !== "invalid") return;
+
+    expect(right).toBe(false);
+    // No proof can show that nobody took an element, so the dequeues that it lacks are left out.
+    expectCompleteProof(history, { name: "total-queue", delivery: "exactly-once" }, (shown) => {
+      const operations = shown.operations.filter(({ f, type }) => f === "enqueue" || type === "ok");
+      return isLinearizable({ ...shown, operations }, [], stepOf(true));
+    });
   });
   expect(answers.least("valid true", "invalid false")).toBeGreaterThan(rounds(100));
 });

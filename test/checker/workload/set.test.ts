@@ -9,6 +9,7 @@ import { rounds } from "../../support/rounds.js";
 import { inTurn } from "../history/in-turn.js";
 import { okRows } from "./ok-rows.js";
 import { generateHistory, historyOf, isLinearizable, VerdictCounts } from "./random-history.js";
+import { expectCompleteProof } from "./shown-proofs.js";
 
 /** Nine operations on a set that sometimes loses, hides, invents or repeats an element. */
 const sets = (maxErrorRate: number) =>
@@ -59,13 +60,17 @@ const valuesOf = (history: History): readonly Json[] => [
   ),
 ];
 
+const isEachLinearizable = (history: History): boolean =>
+  valuesOf(history).every((value) => isElementLinearizable(history, value));
+
 test("set-full, linearizable: invalid exactly if some element on its own has no linearization", () => {
   const answers = new VerdictCounts();
   forAll(sets(0.2), rounds(8000), (history) => {
     const { status } = checkSetFull(history);
-    const right = valuesOf(history).every((value) => isElementLinearizable(history, value));
     answers.add(status);
-    expect(status === "invalid").toBe(!right);
+    expect(status === "invalid").toBe(!isEachLinearizable(history));
+    if (status === "invalid")
+      expectCompleteProof(history, { name: "set-full" }, isEachLinearizable);
   });
   expect(answers.least("valid", "invalid")).toBeGreaterThan(rounds(800));
 });
@@ -136,6 +141,8 @@ test("set: the verdict on the final read matches the definitions, and a correct 
       twice,
     ]);
     expect(verdict.status === "invalid").toBe(lost.length + wrong.length + twice.length > 0);
+    if (verdict.status === "invalid")
+      expectCompleteProof(history, { name: "set" }, isEachLinearizable);
   });
   expect(answers.least("valid", "invalid")).toBeGreaterThan(rounds(800));
 });

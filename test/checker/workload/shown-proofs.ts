@@ -2,10 +2,24 @@
 
 import { expect } from "vitest";
 import type { History, Operation } from "../../../checker/history/operation.js";
-import { judgeHistory } from "../../../checker/judge.js";
+import { type JudgeOptions, judgeHistory } from "../../../checker/judge.js";
 import { type CheckableWorkload, checkerForWorkload } from "../../../checker/workload/workload.js";
 import { diagnose } from "../../../src/diagnosis/violations.js";
 import { tellFirst } from "../../diagnosis/first-story.js";
+
+/** The invocations that the one violation of a history shows, and the story that explains them. */
+export function showProof(
+  history: History,
+  options: Pick<JudgeOptions, "workload" | "expectedChecks" | "consistency">,
+): { readonly shown: readonly number[]; readonly story: string } {
+  const verdict = judgeHistory(history, { ...options, statistics: false });
+  const { violations } = diagnose({ history, verdict });
+  expect(violations).toHaveLength(1);
+  return {
+    shown: violations[0]!.violation.operations,
+    story: tellFirst(violations, 100).join("\n"),
+  };
+}
 
 /**
  * Asserts that `isAllowed` rejects the counterexample of an invalid history.
@@ -19,13 +33,8 @@ export function expectCompleteProof(
   isAllowed: (shown: History) => boolean,
 ): void {
   const expectedChecks = [checkerForWorkload(workload.name)!];
-  const verdict = judgeHistory(history, { workload, expectedChecks, statistics: false });
-  const { violations } = diagnose({ history, verdict });
-  expect(violations).toHaveLength(1);
-
-  const shown = violations[0]!.violation.operations;
+  const { shown, story } = showProof(history, { workload, expectedChecks });
   const hide = (op: Operation): Operation =>
     op.type !== "ok" || shown.includes(op.invoked) ? op : { ...op, type: "info", result: null };
-  const text = tellFirst(violations, 100).join("\n");
-  expect(isAllowed({ ...history, operations: history.operations.map(hide) }), text).toBe(false);
+  expect(isAllowed({ ...history, operations: history.operations.map(hide) }), story).toBe(false);
 }
