@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
-import { type CheckOptions, checkHistory } from "../../checker/check-history.js";
+import { type CheckOptions, checkHistory, loadHistory } from "../../checker/check-history.js";
+import { checkLinearizable } from "../../checker/check-linearizable.js";
 import { inTurn } from "./history/in-turn.js";
 
 const judge = (text: string, options: CheckOptions) => checkHistory(text, options).verdict;
@@ -41,6 +42,12 @@ test("the order of lines without invocations neither proves nor refutes lineariz
   const read = "{:process 1 :type :ok :f :txn :value [[:r :x 1]]}";
   for (const text of [`${write}\n${read}`, `${read}\n${write}`]) {
     expect(judge(text, { model: "multi-register" }).status).toBe("unknown");
+    expect(checkLinearizable(loadHistory(text).history, { model: "multi-register" })).toMatchObject(
+      {
+        status: "unknown",
+        because: expect.stringContaining("needs the invocation of each transaction"),
+      },
+    );
   }
 });
 
