@@ -4,7 +4,7 @@
  * A history does not say with which balances the accounts began, so each read is compared with the
  * one that completed first. Snapshot isolation allows old snapshots, so a read may have any of the
  * transfers that began before it ended and did not fail. Only the last read must have all that were
- * acknowledged before it began.
+ * acknowledged before it began, unless the test allows stale reads.
  *
  * Sound. Each account is held against its bounds. Whether one choice of transfers fits all accounts
  * at once is NP-hard, and is searched within a budget.
@@ -23,7 +23,7 @@ import { completionOf, type WorkloadFinding } from "./evidence.js";
 export interface FollowedTransfers {
   /** The first read that they cannot explain, or null. Its proof begins with the two reads. */
   readonly finding: WorkloadFinding | null;
-  /** Set if the last read lacks transfers, but may only lag behind because the test went on. */
+  /** Set if the last read lacks transfers, but may only lag behind. */
   readonly doubt?: string;
   readonly untested: readonly Untested[];
 }
@@ -47,6 +47,8 @@ const READ_STEPS_MAX = 100_000;
 /** The search recurses once for each transfer that is in doubt. */
 const MOVES_MAX = 1000;
 
+const END_WITH_FRESH_READ =
+  "end the history with a read after the nodes have caught up with all transfers";
 const FOLLOWING = ["whether the balances follow from the transfers"];
 const OLD_READS: Untested = {
   what: ["the age of the reads before the last"],
@@ -61,7 +63,7 @@ const TOO_MANY: Untested = {
 export function followTransfers(
   history: History,
   reads: readonly BankRead[],
-  accounts: readonly string[],
+  { accounts, staleReads }: { readonly accounts: readonly string[]; readonly staleReads?: boolean },
 ): FollowedTransfers {
   const byEnd = reads.toSorted((a, b) => completionOf(a.op) - completionOf(b.op));
   const book = openBook(history, byEnd[0]!, accounts);
@@ -71,19 +73,22 @@ export function followTransfers(
 
   // The last read comes first, because it decides most.
   const last = reads.at(-1)!;
-  const isFinal = isFinalRead(history, last.op);
   const lacking = last === byEnd[0] ? null : book.checkWithAllAcknowledged(last);
-  const finding = book.checkInTurn(byEnd.slice(1)) ?? (isFinal ? lacking : null);
+  const finding = book.checkInTurn(byEnd.slice(1));
+  const untested = [...book.listUntested(last.op), OLD_READS];
+  if (finding !== null || lacking === null) return { finding, untested };
 
   // A run has its final read later, unless it is cut short, and then it is no pass anyway.
-  const mayLag = lacking !== null && !isFinal && history.run === undefined;
-  return {
-    finding,
-    doubt: mayLag
-      ? `${lacking.because}. That may be a loss or a delay: end the history with a read after all transfers`
-      : undefined,
-    untested: [...book.listUntested(last.op), OLD_READS],
-  };
+  const isFinal = isFinalRead(history, last.op);
+  if (history.run !== undefined) return { finding: isFinal ? lacking : null, untested };
+
+  // Only a run knows whether the nodes had time to catch up.
+  if (isFinal && staleReads !== true) {
+    const because = `${lacking.because}. The last read must not lag behind: if reads may, ${END_WITH_FRESH_READ}`;
+    return { finding: { ...lacking, because }, untested };
+  }
+  const doubt = `${lacking.because}. That may be a loss or a delay: ${END_WITH_FRESH_READ}`;
+  return { finding: null, doubt, untested };
 }
 
 /** Whether the read follows all transfers. In a run, the nodes must also have had time to agree. */

@@ -31,6 +31,11 @@ export interface BankOptions {
   readonly total: ExactNumber;
   /** Whether balances may be negative. */
   readonly negative: boolean;
+  /**
+   * Whether even the last read may be old. If it lacks transfers, the verdict is then unknown.
+   * Default: false.
+   */
+  readonly staleReads?: boolean;
 }
 
 interface BankError extends WorkloadFinding {
@@ -68,7 +73,7 @@ export const checkBank = (history: History, options: BankOptions): CheckResult<B
   }
   if (errors.length === 0) {
     const because = `${formatCount(reads.length, "read")} of ${formatCount(options.accounts.length, "account")} found ${options.total} in total`;
-    const { finding, doubt, untested } = followTransfers(history, reads, options.accounts);
+    const { finding, doubt, untested } = followTransfers(history, reads, options);
     if (finding !== null) return reportUnexplained(finding, details);
     if (doubt !== undefined) return unknownVerdict(checker, doubt, details);
     return { status: "valid", checker, because, witness: [], details, untested };

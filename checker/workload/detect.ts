@@ -11,6 +11,7 @@ import { columnsOf } from "../history/operation-columns.js";
 import type { ReadHistory } from "../history/reader.js";
 import { suggestModel } from "../history/suggest-model.js";
 import { transactionsOf } from "../history/transactions.js";
+import { levelNamed } from "../isolation/levels.js";
 import { type BankOptions, sumBalances } from "./bank.js";
 import { listBankReads } from "./bank-reads.js";
 import { hasGrowingRows } from "./growing-rows.js";
@@ -66,7 +67,13 @@ export function chooseWorkload(
 
   const found = bankOptionsOf(history);
   const { accounts = found.accounts, total = found.total, negative = found.negative } = choice;
-  return { name, accounts, total, negative };
+  const staleReads = choice.staleReads ?? consistency.every(allowsStaleReads);
+  return { name, accounts, total, negative, ...(staleReads && { staleReads }) };
+}
+
+function allowsStaleReads(name: string): boolean {
+  const named = levelNamed(name);
+  return named.kind === "level" && named.level.order !== "realtime";
 }
 
 /** Without invocations, only the order within a session is known, and without clients not even that. */

@@ -7,7 +7,7 @@ import { HistoryReader, type ReadOptions, type ReadResult } from "../../checker/
 import { UnpackedSize } from "../../checker/history/unpacked-size.js";
 import { recordInput } from "../core/inputs.js";
 import { isDirectory } from "./files.js";
-import { findStoredTest } from "./store-folder.js";
+import { findStoredTest, isHistoryOfOneKey } from "./store-folder.js";
 
 /**
  * A file is read in chunks of this size. Larger chunks would push the tables of the reader out of
@@ -71,7 +71,15 @@ export async function readHistoryFile(
     const message = `cannot be read: ${errorMessage(error)}`;
     return { ok: false, format: null, problems: [{ line: 0, message }], problemCount: 1 };
   }
-  return reader.end();
+  return excuseOtherKeys(path, reader.end());
+}
+
+/** The history of one key skips the indexes of the other keys, which can explain nothing. */
+function excuseOtherKeys(path: string, read: ReadResult): ReadResult {
+  if (!read.ok || read.foreign?.gap === undefined || !isHistoryOfOneKey(path)) return read;
+
+  const note = `the file is in Jepsen's folder "independent", so the missing events are taken to be those of other keys`;
+  return { ...read, foreign: { ...read.foreign, gap: undefined }, notes: [...read.notes, note] };
 }
 
 const begins = (bytes: Uint8Array, magic: readonly number[]): boolean =>

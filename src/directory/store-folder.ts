@@ -55,6 +55,15 @@ export function findStoredTest(path: string): StoredTest | null {
 }
 
 /**
+ * Whether an existing file is the history of one key, which Jepsen writes to `independent/KEY`. It
+ * has all events of that key, with the indexes that they have in the whole history.
+ */
+export function isHistoryOfOneKey(path: string): boolean {
+  if (!HISTORIES.includes(basename(path))) return false;
+  return basename(dirname(dirname(realpathSync(path)))) === "independent";
+}
+
+/**
  * Reads the start of a file. The result is empty if the file cannot be read, since a test that
  * crashed has no results.
  */

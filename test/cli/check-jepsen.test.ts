@@ -238,3 +238,33 @@ test("a file takes the options of its workload, and a function that converts it"
   expect(await check(bank!, "--set", "workload.total=10")).toMatch(/^INVALID/);
   expect(await check(own!, "--map", map!)).toMatch(/^INVALID/);
 });
+
+test("a stale last read of a bank is a violation only if the level of its test forbids it", async () => {
+  const judge = (level: string, lastRead: string): Promise<string> => {
+    const transfer = "0 transfer {:from 0 :to 1 :amount 1}";
+    const store = createStore("bank", {
+      "history.edn": edn("1 read nil -> {0 5 1 5}", transfer, `1 read nil -> ${lastRead}`),
+      "jepsen.log": `{:consistency-models [:${level}]}`,
+    });
+    return check(store);
+  };
+  expect(await judge("strict-serializable", "{0 5 1 5}")).toMatch(/^INVALID/);
+  expect(await judge("snapshot-isolation", "{0 5 1 5}")).toMatch(/^UNKNOWN/);
+  expect(await judge("snapshot-isolation", "{0 3 1 7}")).toMatch(/^INVALID/);
+  expect(await judge("snapshot-isolation", "{0 4 1 6}")).toMatch(/^VALID/);
+});
+
+test("in the folder of one independent key, skipped indexes explain no violation", async () => {
+  const text = edn("0 write 1", "0 write 2", "1 read nil -> 1")
+    .split("\n")
+    .map((line, i) => line.replace("{", `{:index ${3 * i}, `))
+    .join("\n");
+  const whole = join(createStore("register", { "history.edn": text }), "latest");
+  const ofKey = join(whole, "independent", "7");
+  mkdirSync(ofKey, { recursive: true });
+  writeFileSync(join(ofKey, "history.edn"), text);
+
+  expect(await check(whole)).toMatch(/^UNKNOWN/);
+  expect(await check(ofKey)).toMatch(/^INVALID/);
+  expect(await check(join(ofKey, "history.edn"))).toMatch(/^INVALID/);
+});

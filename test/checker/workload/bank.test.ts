@@ -19,7 +19,7 @@ const statusOf = (...parts: readonly string[]): string =>
 test("a store that drops its transfers is caught, and one with old snapshots is not", () => {
   const before = [read(50, 50), transfer(5), transfer(3)];
   expect(checkHistory(inTurn(...before, read(50, 50))).verdict.because).toBe(
-    "bank: Client 0 read 50 in account 0 (#6), expected 42 from the 50 of read #0 and the transfers",
+    "bank: Client 0 read 50 in account 0 (#6), expected 42 from the 50 of read #0 and the transfers. The last read must not lag behind: if reads may, end the history with a read after the nodes have caught up with all transfers",
   );
   expect(statusOf(inTurn(...before, read(50, 50), read(47, 53), read(42, 58)))).toBe("valid");
   expect(statusOf(inTurn(...before, read(46, 54), read(42, 58)))).toBe("invalid");
