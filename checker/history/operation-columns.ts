@@ -85,38 +85,61 @@ export interface OperationColumns {
   readonly transactions: txn.TxnHistory | null;
 }
 
+/** What a file says beyond its operations. It also holds for any selection or change of them. */
+type FileFacts = Pick<
+  OperationColumns,
+  "initial" | "finalReads" | "seeks" | "missingFrom" | "lines"
+>;
+
 const columnsByHistory = new WeakMap<History, OperationColumns>();
+const inheritedFacts = new WeakMap<History, FileFacts>();
+
+/** Unlike `columnsOf`, this creates no columns for the result of `withOperations`. */
+export function factsOf(history: History): FileFacts {
+  const inherited = inheritedFacts.get(history);
+  if (inherited !== undefined) return inherited;
+  const { initial, finalReads, seeks, missingFrom, lines } = columnsOf(history);
+  return { initial, finalReads, seeks, missingFrom, lines };
+}
 
 /** The columns of a history. Creates them if the history consists of objects. */
 export function columnsOf(history: History): OperationColumns {
   let columns = columnsByHistory.get(history);
   if (columns === undefined) {
-    columns = columnsFrom(history.operations);
+    columns = { ...columnsFrom(history.operations), ...inheritedFacts.get(history) };
     columnsByHistory.set(history, columns);
   }
   return columns;
 }
 
 /** A history that creates objects for its operations on demand. */
-export function historyOf(
-  columns: OperationColumns,
-  { faults, dumps, probes, run, events }: Omit<History, "operations">,
-): History {
+export function historyOf(columns: OperationColumns, rest: Omit<History, "operations">): History {
   let operations: readonly Operation[] | null = null;
   const history: History = {
     get operations() {
       operations ??= Array.from({ length: columns.count }, (_, row) => columns.operation(row));
       return operations;
     },
-    faults,
-    ...(dumps === undefined ? {} : { dumps }),
-    ...(probes === undefined ? {} : { probes }),
-    ...(run === undefined ? {} : { run }),
-    events,
+    ...omitOperations(rest),
   };
   columnsByHistory.set(history, columns);
   return history;
 }
+
+/** A spread of the whole history would create the objects of its operations. */
+const omitOperations = ({
+  faults,
+  dumps,
+  probes,
+  run,
+  events,
+}: Omit<History, "operations">): Omit<History, "operations"> => ({
+  faults,
+  ...(dumps === undefined ? {} : { dumps }),
+  ...(probes === undefined ? {} : { probes }),
+  ...(run === undefined ? {} : { run }),
+  events,
+});
 
 /**
  * The same history, with some fields of its operations changed. `change` returns null to remove an
@@ -134,13 +157,14 @@ export function withChanges(
   return withOperations(history, operations);
 }
 
-/** The same history with other operations, which are in the order of their invocations. */
+/**
+ * The same history with other operations, which are in the order of their invocations. Its columns
+ * are created on demand, because for one key they take longer than most checks.
+ */
 export function withOperations(history: History, operations: readonly Operation[]): History {
-  const { initial, finalReads, seeks, missingFrom, lines } = columnsOf(history);
-  return historyOf(
-    { ...columnsFrom(operations), initial, finalReads, seeks, missingFrom, lines },
-    history,
-  );
+  const changed: History = { operations, ...omitOperations(history) };
+  inheritedFacts.set(changed, factsOf(history));
+  return changed;
 }
 
 /** The same history, with an unknown outcome for the operations in `rows`. */

@@ -7,7 +7,7 @@ import { formatCount } from "../base/text.js";
 import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import { clientOf, type History, type Operation } from "../history/operation.js";
-import { columnsOf } from "../history/operation-columns.js";
+import { factsOf } from "../history/operation-columns.js";
 import { membersOf } from "../model/set.js";
 import { isCutShort } from "../run/run-record.js";
 import type { CheckResult } from "../verdict.js";
@@ -113,7 +113,7 @@ export const findFinalReads = (
 ): readonly Operation[] => {
   if (isCutShort(history)) return [];
 
-  const { finalReads } = columnsOf(history);
+  const { finalReads } = factsOf(history);
   const reads = finalReads.size === 0 ? all : all.filter(({ invoked }) => finalReads.has(invoked));
   const lastAdd = adds.reduce(
     (last, { completed, invoked }) => Math.max(last, completed ?? invoked),
@@ -135,7 +135,7 @@ export function describeUnansweredRead(
   history: History,
   answered: readonly Operation[],
 ): string | null {
-  const { finalReads } = columnsOf(history);
+  const { finalReads } = factsOf(history);
   const readers = new Set(answered.map(nameReader));
   const read = history.operations.find(
     (op) =>
@@ -156,7 +156,13 @@ const collectKnownElements = (
   reads: readonly Operation[],
 ): ReadonlyMap<string, Json> => {
   const elements = new Set(adds.filter(({ type }) => type === "ok").map(({ value }) => value));
-  for (const read of reads) for (const value of membersOf(read.result)) elements.add(value);
+  let previous: readonly Json[] = [];
+  for (const read of reads) {
+    const members = membersOf(read.result);
+    for (let i = 0; i < members.length; i++)
+      if (members[i] !== previous[i]) elements.add(members[i]!);
+    previous = members;
+  }
   return new Map([...elements].map((value) => [canonical(value), value]));
 };
 

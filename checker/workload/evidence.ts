@@ -4,7 +4,7 @@ import { countEach } from "../base/lists.js";
 import { formatNumber } from "../base/text.js";
 import type { CheckerName } from "../checker-names.js";
 import { eventsOf, type History, type Operation } from "../history/operation.js";
-import { columnsOf } from "../history/operation-columns.js";
+import { factsOf } from "../history/operation-columns.js";
 import { locateProof, type ProofExtent } from "../history/proof-extent.js";
 import type { CheckResult } from "../verdict.js";
 
@@ -85,7 +85,7 @@ export function reportFindings<Details>(
 
 /** Where an operation begins: its line, or its event if the history was not read from a file. */
 export function locate(history: History, { invoked }: Operation): string {
-  const line = columnsOf(history).lines[invoked];
+  const line = factsOf(history).lines[invoked];
   return line === undefined ? `event ${invoked}` : `line ${line}`;
 }
 
