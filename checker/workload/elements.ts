@@ -26,14 +26,18 @@ export interface ElementTable {
  */
 export const collectElements = (history: History, ...fs: readonly string[]): ElementTable => {
   const ids = new Interner();
-  const all: { readonly value: Json; readonly attempts: Operation[] }[] = [];
+  const all: { readonly value: Json; attempts: Operation[] }[] = [];
   const idOf = (value: Json): number => {
     const id = ids.intern(value);
     if (id === all.length) all.push({ value, attempts: [] });
     return id;
   };
   for (const op of history.operations) {
-    if (fs.includes(op.f) && op.type !== "fail") all[idOf(op.value)]?.attempts.push(op);
+    if (!fs.includes(op.f) || op.type === "fail") continue;
+    // Most elements have one attempt, for which `push` would reserve room for 17.
+    const element = all[idOf(op.value)]!;
+    if (element.attempts.length === 0) element.attempts = [op];
+    else element.attempts.push(op);
   }
   return { all, idOf };
 };
@@ -58,11 +62,20 @@ export const parseSetReads = (
   | { readonly ok: true; readonly reads: readonly SetRead[] }
   | { readonly ok: false; readonly op: Operation } => {
   const reads: SetRead[] = [];
+  let previous: readonly Json[] = [];
   for (const op of history.operations) {
     if (op.f !== "read" || op.type !== "ok") continue;
-    if (op.result !== null && !isArray(op.result)) return { ok: false, op };
-    const ids = new Int32Array((op.result ?? []).map(idOf));
+    const members = op.result ?? [];
+    if (!isArray(members)) return { ok: false, op };
+
+    // Most stores keep their order, and a comparison is many times faster than a look-up.
+    const previousIds = reads.at(-1)?.ids;
+    const ids = new Int32Array(members.length);
+    for (let i = 0; i < members.length; i++) {
+      ids[i] = members[i] === previous[i] ? previousIds![i]! : idOf(members[i]!);
+    }
     reads.push({ op, completed: completionOf(op), ids });
+    previous = members;
   }
   return { ok: true, reads };
 };

@@ -162,56 +162,62 @@ interface ElementTimeline {
   readonly twice: SetRead | null;
 }
 
+const NO_READ = -1;
+
 const buildTimelines = (
   elements: readonly Element[],
   reads: readonly SetRead[],
 ): readonly ElementTimeline[] => {
-  const lastPresent = elements.map((): SetRead | null => null);
-  const firstSeen = elements.map((): SetRead | null => null);
+  // These loops visit every element of every read, so they keep the positions of reads in columns.
+  const lastPresent = new Int32Array(elements.length).fill(NO_READ);
+  const firstSeen = new Int32Array(elements.length).fill(NO_READ);
   const phantom = new Map<number, SetRead>();
   const twice = new Map<number, SetRead>();
   // How often each element has occurred in the read that `lastPresent` names.
   const times = new Int32Array(elements.length);
-  for (const read of reads) {
-    for (let i = 0; i < read.ids.length; i++) {
-      const id = read.ids[i]!;
-      times[id] = lastPresent[id] === read ? times[id]! + 1 : 1;
-      lastPresent[id] = read;
+  for (const [position, read] of reads.entries()) {
+    const { ids, completed } = read;
+    for (let i = 0; i < ids.length; i++) {
+      const id = ids[i]!;
+      times[id] = lastPresent[id] === position ? times[id]! + 1 : 1;
+      lastPresent[id] = position;
 
       // If a read that completed earlier had the element, one more occurrence proves nothing new.
-      const isFirst = read.completed < (firstSeen[id]?.completed ?? Number.POSITIVE_INFINITY);
-      if (isFirst) firstSeen[id] = read;
+      const isFirst = firstSeen[id] === NO_READ || completed < reads[firstSeen[id]!]!.completed;
+      if (isFirst) firstSeen[id] = position;
       else if (times[id] === 1) continue;
 
-      const possible = countAttemptsBefore(elements[id]!, read.completed);
+      const possible = countAttemptsBefore(elements[id]!, completed);
       if (possible === 0) phantom.set(id, phantom.get(id) ?? read);
       else if (times[id] > possible) twice.set(id, twice.get(id) ?? read);
     }
   }
 
   const lastAbsent = findLastAbsences(elements, reads);
+  const readAt = (position: number): SetRead | null =>
+    position === NO_READ ? null : reads[position]!;
   return elements.map((element, id) => {
-    const seen = firstSeen[id] ?? null;
-    const found = {
+    const isAdded = element.attempts.length > 0;
+    const known = isAdded ? findKnownSince(element, readAt(firstSeen[id]!)) : null;
+    const present = readAt(lastPresent[id]!);
+    const absent = readAt(lastAbsent[id]!);
+    return {
       element,
-      known: element.attempts.length === 0 ? null : findKnownSince(element, seen),
-      lastPresent: lastPresent[id] ?? null,
-      lastAbsent: lastAbsent.get(id) ?? null,
+      fate: isAdded ? classifyAdded(known, present, absent) : "phantom",
+      known,
+      lastPresent: present,
+      lastAbsent: absent,
       phantom: phantom.get(id) ?? null,
       twice: twice.get(id) ?? null,
     };
-    return { ...found, fate: classifyElement(found) };
   });
 };
 
-const classifyElement = ({
-  element,
-  known,
-  lastPresent,
-  lastAbsent,
-}: Omit<ElementTimeline, "fate">): ElementTimeline["fate"] => {
-  if (element.attempts.length === 0) return "phantom";
-
+const classifyAdded = (
+  known: KnownSince | null,
+  lastPresent: SetRead | null,
+  lastAbsent: SetRead | null,
+): ElementTimeline["fate"] => {
   const presentAt = lastPresent?.op.invoked ?? -1;
   const absentAt = lastAbsent?.op.invoked ?? -1;
   const wasMissedWhenKnown = known !== null && known.event < absentAt;
@@ -234,33 +240,31 @@ const findKnownSince = ({ attempts }: Element, seen: SetRead | null): KnownSince
 };
 
 /**
- * Finds for every element the last read (by invocation) that misses it. Goes backwards through the
- * reads and drops an element once a read misses it. Every element that remains is in that read, so
- * the work is bounded by the size of the reads.
+ * Finds for every element the position of the last read (by invocation) that misses it. Goes
+ * backwards through the reads and drops an element once a read misses it. Every element that remains
+ * is in that read, so the work is bounded by the size of the reads.
  */
-const findLastAbsences = (
-  elements: readonly Element[],
-  reads: readonly SetRead[],
-): ReadonlyMap<number, SetRead> => {
-  const absences = new Map<number, SetRead>();
-  let remaining = elements.flatMap(({ attempts }, id) => {
-    const [first] = attempts;
-    return first === undefined ? [] : [{ id, begun: first.invoked }];
-  });
+const findLastAbsences = (elements: readonly Element[], reads: readonly SetRead[]): Int32Array => {
+  const absences = new Int32Array(elements.length).fill(NO_READ);
+  const begun = elements.map(({ attempts }) => attempts[0]?.invoked ?? Number.POSITIVE_INFINITY);
+  const remaining = [...elements.keys()];
   // For each element, the position of the earliest read so far that has it.
   const presentIn = new Int32Array(elements.length).fill(-1);
   for (let i = reads.length - 1; i >= 0 && remaining.length > 0; i--) {
-    const read = reads[i];
-    if (read === undefined) continue;
-    for (let at = 0; at < read.ids.length; at++) presentIn[read.ids[at]!] = i;
-    remaining = remaining.filter(({ id, begun }) => {
+    const { ids } = reads[i]!;
+    const { invoked } = reads[i]!.op;
+    for (let at = 0; at < ids.length; at++) presentIn[ids[at]!] = i;
+
+    let kept = 0;
+    for (let at = 0; at < remaining.length; at++) {
+      const id = remaining[at]!;
       // This read and all earlier ones were invoked before the addition, so they cannot miss the
       // element.
-      if (read.op.invoked < begun) return false;
-      if (presentIn[id] === i) return true;
-      absences.set(id, read);
-      return false;
-    });
+      if (invoked < begun[id]!) continue;
+      if (presentIn[id] === i) remaining[kept++] = id;
+      else absences[id] = i;
+    }
+    remaining.length = kept;
   }
   return absences;
 };
