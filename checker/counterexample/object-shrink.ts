@@ -43,6 +43,8 @@ export interface Proof {
   /** Whether a part is proven illegal. The steps of the search are taken from `budget`. */
   readonly isIllegal: (part: readonly Operation[]) => boolean;
   readonly budget: RemainingSteps;
+  /** Elements to which the violation can probably be reduced, as canonical texts. */
+  readonly suspects?: readonly string[];
 }
 
 /**
@@ -62,7 +64,7 @@ export function shrinkObjectHistory(
     return { operations: history, withReads: history, only: null, isReduced: false };
   }
 
-  const first = shrinkOnce(history, model, proof);
+  const first = reduceToSuspects(history, model, proof) ?? shrinkOnce(history, model, proof);
   if (first.only === null) return first;
   const second = shrinkOnce(first.withReads, model, proof);
   return {
@@ -70,6 +72,24 @@ export function shrinkObjectHistory(
     only: second.only ?? first.only,
     isReduced: first.isReduced || second.isReduced,
   };
+}
+
+/**
+ * Spares a long history the search for its wrong elements, in which each attempt copies the reads.
+ * Returns null if the suspects alone are not illegal.
+ */
+function reduceToSuspects(
+  history: readonly Operation[],
+  { restrict }: Model<unknown>,
+  { suspects, isIllegal }: Proof,
+): ShrunkHistory | null {
+  if (suspects === undefined || restrict === undefined || history.length <= FROM_START_MAX)
+    return null;
+
+  const kept = new Set(suspects);
+  const operations = history.flatMap((op) => markHidden(restrict(op, kept), op) ?? []);
+  if (!isIllegal(operations)) return null;
+  return { operations, withReads: operations, only: [...kept], isReduced: true };
 }
 
 function shrinkOnce(

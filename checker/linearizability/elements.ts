@@ -172,20 +172,26 @@ export interface Ranked {
   readonly high: number;
 }
 
+/** Whether the ranks agree with real time: `a.low <= b.high` whenever `a` ends before `b` begins. */
+export const isInOrder = (intervals: readonly Ranked[]): boolean =>
+  findDisorder(intervals) === null;
+
 /**
- * Whether the ranks agree with real time: `a.low <= b.high` whenever `a` ends before `b` begins.
+ * Returns two intervals whose ranks contradict real time, or null.
  * Sweeps over the beginnings, and keeps the highest `low` of the intervals that have ended.
  * O(n log n).
  */
-export function isInOrder(intervals: readonly Ranked[]): boolean {
+export function findDisorder<Interval extends Ranked>(
+  intervals: readonly Interval[],
+): readonly [earlier: Interval, later: Interval] | null {
   const byEnd = intervals.toSorted((a, b) => a.end - b.end);
-  let highestLow = Number.NEGATIVE_INFINITY;
+  let highest: Interval | undefined;
   let ended = 0;
-  for (const { start, high } of intervals.toSorted((a, b) => a.start - b.start)) {
-    for (; ended < byEnd.length && byEnd[ended]!.end < start; ended++) {
-      highestLow = Math.max(highestLow, byEnd[ended]!.low);
+  for (const later of intervals.toSorted((a, b) => a.start - b.start)) {
+    for (; ended < byEnd.length && byEnd[ended]!.end < later.start; ended++) {
+      if (highest === undefined || byEnd[ended]!.low > highest.low) highest = byEnd[ended];
     }
-    if (high < highestLow) return false;
+    if (highest !== undefined && later.high < highest.low) return [highest, later];
   }
-  return true;
+  return null;
 }

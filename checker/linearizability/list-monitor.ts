@@ -12,7 +12,7 @@ import { Interner } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import { endOf, type Operation } from "../history/operation.js";
 import { isSameValue } from "../model/answer.js";
-import { isInOrder, type Ranked } from "./elements.js";
+import { findDisorder, isInOrder, type Ranked } from "./elements.js";
 import type { MonitorAnswer } from "./monitor-answer.js";
 
 /** The rank of the append whose element has this index in the list. */
@@ -21,6 +21,14 @@ const rankOfAppend = (index: number): number => 2 * index + 1;
 const rankOfRead = (length: number): number => 2 * length;
 
 export function checkList(operations: readonly Operation[]): MonitorAnswer {
+  const found = findWrongElements(operations);
+  return typeof found === "string" ? found : "invalid";
+}
+
+/** For an illegal history of a list, returns a few elements to which its violation can be reduced. */
+export function findWrongElements(
+  operations: readonly Operation[],
+): readonly Json[] | Exclude<MonitorAnswer, "invalid"> {
   const reads = operations.filter(({ f, type }) => f === "read" && type === "ok");
   const lists = reads.map(({ result }) => (isArray(result) ? result : []));
   const whole = lists.reduce<readonly Json[]>(
@@ -29,18 +37,19 @@ export function checkList(operations: readonly Operation[]): MonitorAnswer {
   );
 
   // Every list must be a beginning of the longest one.
-  const isBeginning = (list: readonly Json[]) =>
-    list.every((one, i) => isSameValue(one, whole[i]!));
-  if (!lists.every(isBeginning)) return "invalid";
+  for (const list of lists) {
+    const at = list.findIndex((one, i) => !isSameValue(one, whole[i]!));
+    if (at !== -1) return [list[at]!, whole[at]!];
+  }
 
   // The elements of the longest list get the first numbers, so each number is an index in it.
   const elements = new Interner();
   const hasRepeatedElement = whole.some((element, i) => elements.intern(element) < i);
   if (hasRepeatedElement) return "declined";
 
-  const placed: Ranked[] = [];
+  const placed: (Ranked & { readonly op: Operation })[] = [];
   const add = (op: Operation, rank: number): void => {
-    placed.push({ start: op.invoked, end: endOf(op), low: rank, high: rank });
+    placed.push({ op, start: op.invoked, end: endOf(op), low: rank, high: rank });
   };
 
   const isAppended = new Uint8Array(whole.length + operations.length);
@@ -54,10 +63,17 @@ export function checkList(operations: readonly Operation[]): MonitorAnswer {
       add(op, rankOfAppend(Math.min(element, whole.length)));
     }
   }
-  if (isAppended.subarray(0, whole.length).includes(0)) return "invalid";
+  const phantom = isAppended.subarray(0, whole.length).indexOf(0);
+  if (phantom !== -1) return [whole[phantom]!];
 
   for (const [i, op] of reads.entries()) add(op, rankOfRead(lists[i]!.length));
-  return isInOrder(placed) ? "valid" : "invalid";
+  // The rank of a read rests on its last element, and on the first one that it lacks.
+  const listElements = ({ f, value, result }: Operation): readonly Json[] => {
+    if (f === "append") return [value];
+    const length = isArray(result) ? result.length : 0;
+    return whole.slice(Math.max(0, length - 1), length + 1);
+  };
+  return findDisorder(placed)?.flatMap(({ op }) => listElements(op)) ?? "valid";
 }
 
 const NEVER_READ = -1;

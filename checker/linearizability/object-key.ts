@@ -13,6 +13,7 @@ import { findLongestOrder } from "../counterexample/longest-order.js";
 import { explainObject } from "../counterexample/object-counterexample.js";
 import { shrinkObjectHistory } from "../counterexample/object-shrink.js";
 import { findLatestSources, shrinkText } from "../counterexample/text-shrink.js";
+import { canonical } from "../history/canonical.js";
 import { endOf, type History, type Operation } from "../history/operation.js";
 import { isText } from "../model/kv.js";
 import { builtInName, type Model } from "../model/model.js";
@@ -24,6 +25,7 @@ import { KeyCheck } from "./key-check.js";
 import { TextAutomaton } from "./kv-automaton.js";
 import { findKvContradiction, type KvContradiction } from "./kv-contradiction.js";
 import type { SearchInput } from "./levels.js";
+import { findWrongElements } from "./list-monitor.js";
 import { type Monitor, monitorOf } from "./monitor.js";
 import { Portfolio } from "./portfolio.js";
 import { KvPruner } from "./pruner.js";
@@ -271,6 +273,7 @@ export class ObjectKey extends KeyCheck {
         ? shrinkObjectHistory(operations, this.#model, {
             isIllegal: (part) => isIllegal(part, until),
             budget: shrinking,
+            suspects: this.#findSuspectElements(operations),
           })
         : { operations, withReads: operations, only: null, isReduced: false };
 
@@ -300,6 +303,13 @@ export class ObjectKey extends KeyCheck {
       budget,
     });
     return longestOrder === null ? example : { ...example, longestOrder };
+  }
+
+  /** The monitor of lists says which elements are wrong. */
+  #findSuspectElements(operations: readonly Operation[]): readonly string[] | undefined {
+    if (builtInName(this.#model) !== "list") return undefined;
+    const found = findWrongElements(operations);
+    return typeof found === "string" ? undefined : found.map(canonical);
   }
 
   /** Whether a short search finds the operation that no order passes. */

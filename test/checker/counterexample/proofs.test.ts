@@ -5,7 +5,7 @@ import type { Json } from "../../../checker/history/event.js";
 import { endOf, type History, type Operation } from "../../../checker/history/operation.js";
 import type { ModelName } from "../../../checker/model/models.js";
 import { sentenceText } from "../../../checker/sentence.js";
-import { between, type Draw, drawn, forAll } from "../../support/drawn.js";
+import { between, type Draw, drawn, forAll, oneOf } from "../../support/drawn.js";
 import { rounds } from "../../support/rounds.js";
 import { events, inTurn } from "../history/in-turn.js";
 import { generateHistory, historyOf, isLinearizable } from "../workload/random-history.js";
@@ -165,6 +165,49 @@ test.each(Object.keys(DEFINITIONS) as (keyof typeof DEFINITIONS)[])(
     expect(proofs).toBeGreaterThan(count / 50);
   },
 );
+
+/** A long list with timeouts, of which some reads lack an element, swap two, or have a new one. */
+const LONG_LISTS = drawn((draws) => {
+  let list: State = [];
+  return generateHistory({
+    draws,
+    operations: 160,
+    info: 0.03,
+    request: (n) => (draws() < 0.3 ? ask("read") : ask("append", n)),
+    apply: ({ f, value }) => {
+      if (f === "append") list = [...list, Number(value)];
+      if (f === "append" || draws() > 0.04) return value ?? list;
+      const at = between(draws, 0, list.length);
+      const swapped = list.toSpliced(at, 2, ...list.slice(at, at + 2).reverse());
+      return oneOf(draws, [list.slice(0, at), list.toSpliced(at, 1), swapped, [...list, 999]]);
+    },
+  });
+});
+
+test("a long list is illegal in the few elements that its proof considers", () => {
+  const count = 10 + rounds(200);
+  let proofs = 0;
+  forAll(LONG_LISTS, count, (history) => {
+    const [example] = checkLinearizable(history, { model: "list" }).details.counterexamples;
+    if (example === undefined) return;
+
+    const considered = example.only!.map(Number);
+    const shown = example.operations.map(({ invoked }) => invoked);
+    const operations = history.operations
+      .filter(({ f, value, invoked }) =>
+        f === "read" ? shown.includes(invoked) : considered.includes(Number(value)),
+      )
+      .map((op) =>
+        op.f === "read"
+          ? { ...op, result: (op.result as State).filter((one) => considered.includes(one)) }
+          : op,
+      );
+    expect(considered.length).toBeLessThanOrEqual(2);
+    expect(isLegal({ ...history, operations }, DEFINITIONS.list), example.because).toBe(false);
+    proofs++;
+  });
+  expect(proofs).toBeGreaterThan(count / 5);
+});
 
 /** A lock that forgets some of its changes. Any client may release it. */
 const FORGETFUL_LOCKS = drawn((draws, shorten) => {
