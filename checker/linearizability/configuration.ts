@@ -4,9 +4,10 @@
  *
  * An open operation has one of three states, encoded in two bits:
  * - *owed*: available, and must take effect before it completes;
- * - *optional*: available, but need not take effect, because it can be placed earlier where nobody
  * - *optional*: available, but need not take effect, because it could have taken effect earlier, at
  *   a point where nobody observed it;
+ * - *done*: no longer available.
+ *
  * Operations with an unknown outcome stay available forever. For these, only the number of used
  * ones per class is stored.
  *
@@ -58,8 +59,11 @@ function dominates(a: Configuration, b: Configuration, words: number): boolean {
 export class Antichain {
   readonly #words: number;
   readonly #byState = new Map<number, Configuration[]>();
-  /** Configurations that were added and later dominated. The search can skip them. */
-  readonly #dropped = new Set<Configuration>();
+  /**
+   * Configurations that were added and later dominated. The search can skip them. Most levels have
+   * none, and get no set.
+   */
+  #dropped: Set<Configuration> | undefined;
   /** Number of comparisons so far. The search counts them as steps. */
   comparisons = 0;
 
@@ -81,8 +85,10 @@ export class Antichain {
 
     let kept = 0;
     for (const peer of peers) {
-      if (dominates(configuration, peer, this.#words)) this.#dropped.add(peer);
-      else peers[kept++] = peer;
+      if (dominates(configuration, peer, this.#words)) {
+        this.#dropped ??= new Set();
+        this.#dropped.add(peer);
+      } else peers[kept++] = peer;
     }
     peers.length = kept;
     peers.push(configuration);
@@ -94,6 +100,6 @@ export class Antichain {
    * configuration, because a dominated one is then forgotten.
    */
   holds(configuration: Configuration): boolean {
-    return this.#dropped.size === 0 || !this.#dropped.delete(configuration);
+    return this.#dropped?.delete(configuration) !== true;
   }
 }

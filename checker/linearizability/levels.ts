@@ -46,7 +46,8 @@ export interface SearchInput {
 
 /**
  * The open operations at one completion. It uses plain arrays, because it has many with a few
- * numbers each, and creating small typed arrays is slow.
+ * numbers each, and creating small typed arrays is slow. They are made by `map` or `slice`, because
+ * `push` would reserve room for 17 members.
  */
 export interface Level {
   /** The position of the operation that completes here. */
@@ -176,17 +177,15 @@ export class Levels {
   #openReads(): number[] {
     const reads: number[] = [];
     for (const { slot, cls } of this.#reads) reads.push(slot, cls);
-    return reads;
+    return reads.slice();
   }
 
   #openByClass(): Level["open"] {
-    const open: { cls: number; slots: number[] }[] = [];
+    const open: Level["open"][number][] = [];
     for (const [cls, positions] of this.#open) {
-      const slots: number[] = [];
-      for (const at of positions) slots.push(this.#slots.byPosition.get(at) ?? 0);
-      open.push({ cls, slots });
+      open.push({ cls, slots: positions.map((at) => this.#slots.byPosition.get(at)!) });
     }
-    return open;
+    return open.slice();
   }
 
   /** Opens an operation, and sets its bits in the level that is being made. */
@@ -270,5 +269,5 @@ function setBit(words: number[], slot: number): void {
 function zeros(count: number): number[] {
   const words: number[] = [];
   for (let i = 0; i < count; i++) words.push(0);
-  return words;
+  return words.slice();
 }

@@ -37,6 +37,11 @@ const FIRST_TURN_STEPS = 100;
 /** Steps per operation before the second kind of search starts. Most histories need fewer. */
 const HEAD_START = 50;
 /**
+ * The same before the search without late effects starts. Backtracking places each operation in
+ * about that time, with a small part of the memory.
+ */
+const TIMELY_HEAD_START = 2;
+/**
  * A search may take this share of the memory that the others leave. The rest lets the others go on
  * when it is exhausted, and leaves room for garbage.
  */
@@ -86,7 +91,8 @@ export class Portfolio {
 
     const timely = forbidLateEffects(input);
     if (timely !== null) {
-      members.push({ create: () => new Search(timely), proves: "valid", delay: 0, share: 1 });
+      const delay = isRegister ? 0 : TIMELY_HEAD_START * input.start.length;
+      members.push({ create: () => new Search(timely), proves: "valid", delay, share: 1 });
     }
     this.#members = members;
   }
