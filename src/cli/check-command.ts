@@ -1,5 +1,6 @@
 /** `kvtest check FILE|RUN`: runs the checkers on a recorded history. Changes no file. */
 
+import { setFlagsFromString } from "node:v8";
 import { Command } from "commander";
 import { CHECK_NAMES } from "../../checker/judge.js";
 import { MODEL_NAMES } from "../../checker/model/models.js";
@@ -84,6 +85,9 @@ export function checkCommand(): Command {
 }
 
 async function check(path: string, flags: CheckFlags): Promise<void> {
+  // V8 would let the heap grow to four times its live data. Here it may double, because a long
+  // history is checked key by key, and what one key leaves behind is soon garbage.
+  setFlagsFromString("--heap-growing-percent=100");
   const checked = await checkPath(path, flags, warn);
   requireNoInput(flags.html);
   const { input, config } = checked;
