@@ -37,7 +37,7 @@ import {
   ZERO,
 } from "./scanner-constants.js";
 import { appendUtf8, decodeUtf8 } from "./utf8.js";
-import { FALSE, NULL, TEXT_HASH, TRUE, type Values } from "./values.js";
+import { FALSE, type Member, NULL, TEXT_HASH, TRUE, type Values } from "./values.js";
 
 export {
   CLOSE_LIST,
@@ -440,7 +440,7 @@ export class Scanner {
   #map(notationsOf?: (name: string) => Notations | null, namespace?: string): number {
     const { notations } = this;
     this.#descend();
-    const members: [string, number][] = [];
+    const members: Member[] = [];
     const names = new Set<string>();
     this.at++;
     if (this.next() === CLOSE_MAP) {
@@ -448,7 +448,8 @@ export class Scanner {
     } else {
       do {
         const { at } = this;
-        let name = this.values.text(this.name());
+        const written = this.name();
+        let name = this.values.text(written);
         if (namespace !== undefined && ["keyword", "symbol"].includes(this.#notationAt(at))) {
           name = name.includes("/") ? name.replace(/^_\//, "") : `${namespace}/${name}`;
         }
@@ -457,7 +458,8 @@ export class Scanner {
         names.add(name);
 
         if (notationsOf !== undefined) this.notations = notationsOf(name);
-        members.push([name, this.code()]);
+        const isAsWritten = this.values.value(written) === name;
+        members.push([name, this.code(), isAsWritten ? written : undefined]);
         this.notations = notations;
       } while (this.hasMore(CLOSE_MAP));
     }

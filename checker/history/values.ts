@@ -64,6 +64,9 @@ const LIST = 1;
 /** The members of a map are its names and values in turn, sorted by name. */
 const MAP = 2;
 
+/** A member of a map. A caller that knows the code of its name saves a look-up. */
+export type Member = readonly [name: string, code: number, codeOfName?: number];
+
 export class Values {
   /** For each entry, whether it is a `TEXT`, a `LIST` or a `MAP`. Entry e has the code -1 - e. */
   readonly #kind = new Bytes();
@@ -162,12 +165,12 @@ export class Values {
   }
 
   /** The code of the map with these members, whose order it changes. */
-  ofMap(members: [name: string, code: number][]): number {
+  ofMap(members: Member[]): number {
     const isSorted = members.every(([name], i) => i === 0 || members[i - 1]![0] < name);
     if (!isSorted) members.sort((a, b) => (a[0] < b[0] ? -1 : 1));
 
     const codes: number[] = [];
-    for (const member of members) codes.push(this.#ofName(member[0]), member[1]);
+    for (const member of members) codes.push(member[2] ?? this.#ofName(member[0]), member[1]);
     return this.#ofMembers(MAP, codes, 0, codes.length);
   }
 

@@ -68,6 +68,9 @@ export function listLogSteps(history: History): LogSteps {
 /**
  * A *position* says where the next poll of a log continues. It is the number of the previous poll,
  * `ANYWHERE`, or for a seek to the beginning `SEEK` minus the row of its operation.
+ *
+ * The polls of a *session* continue each other. Positions are found from the sessions one log at a
+ * time, because a table of all logs for each client would not fit into the processor's cache.
  */
 const ANYWHERE = -1;
 const SEEK = -2;
@@ -94,17 +97,23 @@ class StepReader implements LogSteps {
   readonly #logsByCode = new CodeNumbers();
   /** By the number of their log, in the order of the first sends. */
   readonly #sendsByLog = new Map<number, Operation[]>();
-  /** The messages of the steps that send, by the number of their log. */
-  readonly #sent = new Map<number, Interner>();
+  /** The codes of the messages that steps have sent, by the number of their log. */
+  readonly #sent = new Map<number, Set<number>>();
   /** The processes whose latest choice of logs was a successful `assign`. */
   readonly #assigned = new Set<number>();
-  /** By process and log. */
-  readonly #positions = new Map<number, Map<number, number>>();
+  /** The number of the current session of each process that has one. */
+  readonly #sessions = new Map<number, number>();
+  #sessionCount = 0;
+  /**
+   * For each session that an `assign` began, and each of its logs: the session that it continues,
+   * or a position that is no poll.
+   */
+  readonly #origins = new Map<number, ReadonlyMap<number, number>>();
 
-  // For each poll of one log: the row of its operation, its log, its position and its messages.
+  // For each poll of one log: the row of its operation, its log, its session and its messages.
   readonly #pollRow = new Ints();
   readonly #pollLog = new Ints();
-  readonly #pollPosition = new Ints();
+  readonly #pollSession = new Ints();
   readonly #pollMessages: Poll["messages"][] = [];
   /** The offsets of those polls that have recorded them, by their numbers. */
   readonly #recorded = new Map<number, Pick<Poll, "from" | "committed">>();
@@ -119,7 +128,7 @@ class StepReader implements LogSteps {
     const op = this.#operations[row]!;
     const { f, type, process } = op;
     if (hasLogSteps(op)) this.#takeSteps(op, row);
-    else if (f === "send" && op.key !== null) this.#addSend(op);
+    else if (f === "send" && op.key !== null) this.#addSend(op, this.#logs.intern(op.key));
     else if (f === "send" || f === "txn") this.#refuse(op, op.value, "a list of sends and polls");
     else if ((f === "poll" || f === "replay") && type === "ok") this.#takeWholePoll(op, row);
 
@@ -128,7 +137,7 @@ class StepReader implements LogSteps {
     if (f === "subscribe") this.#assigned.delete(process);
     const hasLostPositions =
       f === "subscribe" || f === "crash" || (type === "info" && f !== "send");
-    if (hasLostPositions) this.#positions.delete(process);
+    if (hasLostPositions) this.#sessions.delete(process);
   }
 
   *listLogs(): Generator<Log, void> {
@@ -137,12 +146,13 @@ class StepReader implements LogSteps {
     for (const log of new Set([...this.#sendsByLog.keys(), ...keys.keys()])) {
       const key = nameLog(keys[log]!);
       const sends = this.#sendsByLog.get(log) ?? [];
-      const polls = this.#createPolls(key, rows.subarray(start[log], start[log + 1]));
+      const polls = this.#createPolls(log, rows.subarray(start[log], start[log + 1]));
       if (sends.length > 0 || polls.length > 0) yield { key, sends, polls };
     }
   }
 
-  #createPolls(key: string, numbers: Int32Array): readonly Poll[] {
+  #createPolls(log: number, numbers: Int32Array): readonly Poll[] {
+    const key = nameLog(this.#logs.values[log]!);
     const findOperation = (poll: number): Operation =>
       this.#operations[this.#pollRow.buffer[poll]!]!;
     let polled: Float64Array | undefined;
@@ -154,10 +164,22 @@ class StepReader implements LogSteps {
       return previous === undefined ? Math.min(first, 0) : previous + 1;
     };
 
+    const latestPolls = new Map<number, number>();
+    const findPosition = (session: number): number => {
+      let origin = session;
+      while (origin >= 0 && !latestPolls.has(origin)) {
+        origin = this.#origins.get(origin)?.get(log) ?? ANYWHERE;
+      }
+      return origin < 0 ? origin : latestPolls.get(origin)!;
+    };
+
     const polls: Poll[] = [];
     for (const poll of numbers) {
       const messages = this.#pollMessages[poll]!;
-      const position = this.#pollPosition.buffer[poll]!;
+      const session = this.#pollSession.buffer[poll]!;
+      const position = findPosition(session);
+      latestPolls.set(session, poll);
+
       const recorded = this.#recorded.get(poll);
       let from = 0;
       let after: Operation | undefined;
@@ -181,23 +203,22 @@ class StepReader implements LogSteps {
 
   #assign(op: Operation, row: number): void {
     const { seeks } = this.#columns;
-    const before = this.#positions.get(op.process);
-    const positions = new Map<number, number>();
-    this.#positions.set(op.process, positions);
+    const before = this.#sessions.get(op.process) ?? ANYWHERE;
+    const session = this.#sessionCount++;
+    this.#sessions.set(op.process, session);
     this.#assigned.add(op.process);
     if (seeks === null) return;
 
-    for (const name of toList(op.value)) {
-      const log = this.#logs.intern(nameLog(name));
-      positions.set(log, seeks.has(op.invoked) ? SEEK - row : (before?.get(log) ?? ANYWHERE));
-    }
+    const origin = seeks.has(op.invoked) ? SEEK - row : before;
+    const logs = toList(op.value).map((name) => this.#logs.intern(nameLog(name)));
+    this.#origins.set(session, new Map(logs.map((log) => [log, origin])));
   }
 
   /** Returns the number of the poll. */
-  #addPoll(row: number, log: number, position: number, messages: Poll["messages"]): number {
+  #addPoll(row: number, log: number, session: number, messages: Poll["messages"]): number {
     this.#pollRow.push(row);
     this.#pollLog.push(log);
-    this.#pollPosition.push(position);
+    this.#pollSession.push(session);
     return this.#pollMessages.push(messages) - 1;
   }
 
@@ -210,7 +231,7 @@ class StepReader implements LogSteps {
       const poll = this.#addPoll(
         row,
         this.#findLog(name),
-        ANYWHERE,
+        this.#sessionCount++,
         this.#listMessages(op, messages),
       );
       this.#recorded.set(poll, {
@@ -222,7 +243,7 @@ class StepReader implements LogSteps {
 
   /** The answers stay codes, because objects whose members all have other names are slow to build. */
   #takeSteps(op: Operation, row: number): void {
-    const { values, result } = this.#columns;
+    const { values, value, result } = this.#columns;
     const steps = toList(op.value);
     const answers = Math.max(0, values.lengthOf(result[row]!));
     const lacksAnswers = op.type === "ok" && answers < steps.length;
@@ -234,14 +255,16 @@ class StepReader implements LogSteps {
       const step = toList(steps[i]);
       const answer = i < answers ? values.member(result[row]!, i) : NULL;
       if (step[0] === "send" && step.length === 3) {
-        this.#takeSend(op, step, toList(values.value(answer)));
+        this.#takeSend(op, values.member(value[row]!, i), toList(values.value(answer)));
       } else if (step[0] === "poll" && step.every(isNameOrNull)) this.#takePoll(op, row, answer);
       else this.#refuse(op, steps[i]!, "[send key message] or [poll]");
     }
   }
 
-  #takeSend(op: Operation, step: readonly Json[], answer: readonly Json[]): void {
-    const { 1: log = null, 2: message = null } = step;
+  /** `step` is the code of `[send log message]`. */
+  #takeSend(op: Operation, step: number, answer: readonly Json[]): void {
+    const { values } = this.#columns;
+    const { 1: log = null, 2: message = null } = toList(values.value(step));
     const offset = toList(answer[2])[0] ?? null;
     const hasOffset = sameJson(answer, ["send", log, [offset, message]]);
     if (op.type === "ok" && !hasOffset) {
@@ -249,23 +272,27 @@ class StepReader implements LogSteps {
     }
 
     // A poll could not show which of two equal messages it returned.
-    const key = nameLog(log);
-    const sent = this.#sent.get(this.#logs.intern(key)) ?? new Interner();
-    this.#sent.set(this.#logs.intern(key), sent);
-    const isRepeated = sent.values.length > sent.intern(message);
-    if (isRepeated) this.#refuse(op, message, "a message that is new to its log");
+    const number = this.#findLog(values.member(step, 1));
+    const sent = this.#sent.get(number) ?? new Set();
+    this.#sent.set(number, sent);
+    const code = values.member(step, 2);
+    if (sent.has(code)) this.#refuse(op, message, "a message that is new to its log");
+    sent.add(code);
 
     const result = hasOffset ? offset : null;
-    this.#addSend(copyOperation(op, { f: "send", key, value: message, result }));
+    this.#addSend(
+      copyOperation(op, { f: "send", key: nameLog(log), value: message, result }),
+      number,
+    );
   }
 
-  #addSend(send: Operation): void {
+  #addSend(send: Operation, log: number): void {
     if (send.type === "ok" && !Number.isSafeInteger(send.result)) {
       const why = `the offset ${JSON.stringify(send.result)} is not an integer below 2^53`;
       this.problem ??= { op: send, why };
     }
     this.sends.push(send);
-    addTo(this.#sendsByLog, this.#logs.intern(send.key ?? ""), send);
+    addTo(this.#sendsByLog, log, send);
   }
 
   /** An operation of unknown outcome may have received messages before it was given up. */
@@ -283,16 +310,13 @@ class StepReader implements LogSteps {
       this.problem ??= { op, why };
     }
 
-    const positions = this.#positions.get(op.process) ?? new Map<number, number>();
+    const session = this.#sessions.get(op.process) ?? this.#sessionCount++;
     if (!this.#hasGroups || this.#assigned.has(op.process)) {
-      this.#positions.set(op.process, positions);
+      this.#sessions.set(op.process, session);
     }
     for (const entry of this.#listByLog(op, length < 2 ? NULL : values.member(answer, 1))) {
       const messages = this.#listMessages(op, values.value(entry[1]));
-      if (messages.length === 0) continue;
-
-      const log = this.#findLog(entry[0]);
-      positions.set(log, this.#addPoll(row, log, positions.get(log) ?? ANYWHERE, messages));
+      if (messages.length > 0) this.#addPoll(row, this.#findLog(entry[0]), session, messages);
     }
   }
 
