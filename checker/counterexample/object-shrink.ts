@@ -80,14 +80,15 @@ export function shrinkObjectHistory(
  */
 function reduceToSuspects(
   history: readonly Operation[],
-  { restrict }: Model<unknown>,
+  model: Model<unknown>,
   { suspects, isIllegal }: Proof,
 ): ShrunkHistory | null {
-  if (suspects === undefined || restrict === undefined || history.length <= FROM_START_MAX)
+  if (suspects === undefined || model.restrict === undefined || history.length <= FROM_START_MAX) {
     return null;
+  }
 
   const kept = new Set(suspects);
-  const operations = history.flatMap((op) => markHidden(restrict(op, kept), op) ?? []);
+  const operations = history.flatMap((op) => markHidden(model.restrict!(op, kept), op) ?? []);
   if (!isIllegal(operations)) return null;
   return { operations, withReads: operations, only: [...kept], isReduced: true };
 }

@@ -159,8 +159,9 @@ const collectKnownElements = (
   let previous: readonly Json[] = [];
   for (const read of reads) {
     const members = membersOf(read.result);
-    for (let i = 0; i < members.length; i++)
+    for (let i = 0; i < members.length; i++) {
       if (members[i] !== previous[i]) elements.add(members[i]!);
+    }
     previous = members;
   }
   return new Map([...elements].map((value) => [canonical(value), value]));

@@ -95,8 +95,9 @@ test("random histories match the definition, and atomic implies regular implies 
     expect(!atomic || regular).toBe(true);
     expect(!regular || safe).toBe(true);
     for (const kind of ["regular", "safe"] as const) {
-      if (!byDefinition(random, kind))
+      if (!byDefinition(random, kind)) {
         expect(byDefinition(isolateProof(random, kind), kind)).toBe(false);
+      }
     }
 
     let strongest: "atomic" | "regular" | "safe" | "none" = "none";

@@ -131,8 +131,9 @@ test("eventual-counter: invalid exactly if no subset of the unknown additions ex
     const [first, second] = history.operations.slice(-2);
     const ifPossible = first!.result === second!.result ? "valid" : "unknown";
     expect(status).toBe(isPossible(history) ? ifPossible : "invalid");
-    if (status === "invalid")
+    if (status === "invalid") {
       expectCompleteProof(history, { name: "eventual-counter" }, isPossible);
+    }
   });
   expect(answers.least("valid", "invalid")).toBeGreaterThan(rounds(300));
 });

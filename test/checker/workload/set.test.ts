@@ -69,8 +69,9 @@ test("set-full, linearizable: invalid exactly if some element on its own has no 
     const { status } = checkSetFull(history);
     answers.add(status);
     expect(status === "invalid").toBe(!isEachLinearizable(history));
-    if (status === "invalid")
+    if (status === "invalid") {
       expectCompleteProof(history, { name: "set-full" }, isEachLinearizable);
+    }
   });
   expect(answers.least("valid", "invalid")).toBeGreaterThan(rounds(800));
 });
@@ -141,8 +142,9 @@ test("set: the verdict on the final read matches the definitions, and a correct 
       twice,
     ]);
     expect(verdict.status === "invalid").toBe(lost.length + wrong.length + twice.length > 0);
-    if (verdict.status === "invalid")
+    if (verdict.status === "invalid") {
       expectCompleteProof(history, { name: "set" }, isEachLinearizable);
+    }
   });
   expect(answers.least("valid", "invalid")).toBeGreaterThan(rounds(800));
 });
