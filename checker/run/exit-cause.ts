@@ -160,14 +160,17 @@ export function quoteCause(exit: LoggedExit, count: number): readonly string[] {
  */
 const SUDDEN_SIGNAL = /SIG(?:SEGV|BUS|ILL|FPE|KILL)|exit code 13[25679]/;
 
+/** Whether the process had no time to say why it ends. */
+export const hasChanceLog = (exit: LoggedExit): boolean =>
+  readCause(exit).kind !== "fatal" && SUDDEN_SIGNAL.test(exit.status);
+
 /**
  * What is the same for all exits with the same cause: the form of the error or of the last new line,
  * and otherwise the exit status. Two bugs that print the same error count as one.
  */
 export function identifyCause(exit: LoggedExit): string {
-  const { kind, why } = readCause(exit);
-  const isChance = kind !== "fatal" && SUDDEN_SIGNAL.test(exit.status);
-  const form = isChance ? "" : why.split("\n").map(findForm).join(" ").trim();
+  const { why } = readCause(exit);
+  const form = hasChanceLog(exit) ? "" : why.split("\n").map(findForm).join(" ").trim();
   // How long kvtest has waited for a node says nothing about the node.
   return form || exit.status.replace(/ within .*/, "");
 }

@@ -45,7 +45,7 @@ const formatHeading = ({ label, heading }: ShownDefect): string =>
 /** A story may come from a file that anyone could have written. */
 const formatStory = ({ story, measured }: ShownDefect): readonly string[] => [
   ...story.map((line) => line.replaceAll(/\p{Cc}/gu, "")),
-  ...measured.flatMap((sentence) => [sentence, ""]),
+  ...measured.flatMap((sentence) => [escapeInvisible(sentence), ""]),
 ];
 
 /** Paths and commands are not wrapped, so that they can be copied. */

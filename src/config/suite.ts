@@ -13,7 +13,13 @@ import type { Origin, ResolvedTest, TestSource } from "../core/resolved-test.js"
 import type { SuiteTestReference } from "../core/test-spec.js";
 import { type KnownDefect, listPossibleTraits } from "../core/traits.js";
 import { requireValue, UsageError } from "../core/usage-error.js";
-import { isSignature } from "../diagnosis/signature.js";
+import {
+  canHaveKind,
+  hasSeveralKinds,
+  isCrash,
+  isSignature,
+  LOST_WRITES,
+} from "../diagnosis/signature.js";
 import type { DescribeField, Given, GivenOptions } from "../option.js";
 import { REFERENCE } from "../reference/reference.js";
 import { findLoadOptions } from "./further-tests.js";
@@ -49,21 +55,61 @@ const expectField = z
   .union([z.string(), z.array(z.string())], "expected one expectation or a list of them")
   .optional();
 
+const textsField = z
+  .union(
+    [z.string().transform((text) => text.split(",").map((one) => one.trim())), z.array(z.string())],
+    "expected a list, or a text with commas",
+  )
+  .refine((texts) => texts.length > 0 && !texts.includes(""), "expected no empty list or name")
+  .optional();
+
 const knownField = z
   .array(
-    z.strictObject({
-      /** Its name, as a failed test prints it, such as lost-writes. */
-      defect: z
-        .string()
-        .refine(isSignature, "expected the name of a defect, as a failed test prints it"),
-      /** The trait without which a failure of that name is a new defect, such as restart. Default: none is new. */
-      trigger: z.string().optional(),
-      /** For people, such as the address of its issue. */
-      note: z.union([z.string(), z.number().transform(String)]).optional(),
-    }),
+    z
+      .strictObject({
+        /** Its name, as a failed test prints it, such as lost-writes. */
+        defect: z
+          .string()
+          .refine(isSignature, "expected the name of a defect, as a failed test prints it"),
+        /** The kinds of violation that it accepts, such as stale read. YAML may have one text with commas. Default: all with that name. */
+        kinds: textsField,
+        /** For a crash: the places that it accepts, such as recover < main. YAML may have one text with commas. Default: any. */
+        places: textsField,
+        /** The most writes that may be lost at once: in a row, or of those between two faults. Default: any number. */
+        maxLost: z.int().min(1).optional(),
+        /** The trait without which a failure of that name is a new defect, such as restart. Default: none is new. */
+        trigger: z.string().optional(),
+        /** For people, such as the address of its issue. */
+        note: z.union([z.string(), z.number().transform(String)]).optional(),
+      })
+      .superRefine((entry, context) => {
+        for (const [field, message] of listMisfits(entry)) {
+          context.addIssue({ code: "custom", path: [field], message });
+        }
+      }),
   )
   .readonly()
   .optional();
+
+/** The fields of an entry that no failure with its name could match, each with its problem. */
+function listMisfits(entry: KnownDefect): readonly (readonly [field: string, problem: string])[] {
+  const { defect, kinds, places, maxLost } = entry;
+  if (!isSignature(defect)) return [];
+
+  const foreign = kinds?.find((kind) => !canHaveKind(defect, kind));
+  const ofKinds = hasSeveralKinds(defect)
+    ? foreign && `"${foreign}" is no kind of ${defect} (expected one that a failed test prints)`
+    : kinds && `${defect} has only one kind, so leave this out`;
+  const problems = {
+    kinds: ofKinds,
+    places: places && !isCrash(defect) && "only a crash has places",
+    maxLost:
+      maxLost !== undefined && defect !== LOST_WRITES && `only ${LOST_WRITES} has this limit`,
+  };
+  return Object.entries(problems).flatMap(([field, problem]) =>
+    problem ? [[field, problem] as const] : [],
+  );
+}
 
 const testFields = {
   name: z.string().min(1),

@@ -49,10 +49,16 @@ const PHRASES = new Map([
 /** The words that follow "with" or "without". */
 export const describeTrait = (trait: string): string => PHRASES.get(trait) ?? trait;
 
-/** A defect that a suite accepts. */
+/** A defect that a suite accepts. A failed test prints such an entry, with what it has seen. */
 export interface KnownDefect {
   /** Its name, as a failed test prints it, such as `lost-writes`. */
   readonly defect: string;
+  /** The kinds of violation that it accepts, such as `stale read`. Default: all with that name. */
+  readonly kinds?: readonly string[];
+  /** For a crash: the places that it accepts, each the first frames of a stack, such as `recover < main`. Default: any. */
+  readonly places?: readonly string[];
+  /** The most writes that may be lost at once: in a row, or of those between two faults. Default: any number. */
+  readonly maxLost?: number;
   /** The trait without which a failure of that name is a new defect, such as `restart`. Default: none is new. */
   readonly trigger?: string;
   /** For people, such as the address of its issue. */

@@ -9,6 +9,8 @@ import { quoteArgument } from "../core/quote-argument.js";
 import type { RerunCommand, RunConfig } from "../core/test-spec.js";
 import { describeTrait, type KnownDefect } from "../core/traits.js";
 import { capitalize, escapeInvisible } from "./format.js";
+import { addEntries, formatEntries } from "./known-entries.js";
+import type { Observation } from "./observations.js";
 import { MISSED_LIMIT } from "./signature.js";
 import { formatStory, type StoryText, tellStory } from "./story-text.js";
 import { countTabulated } from "./trial-table.js";
@@ -30,6 +32,10 @@ export interface Defect {
   readonly without?: readonly string[];
   /** If it has no trigger of its own: that of a known defect, which all its failures had. It may be another symptom of that bug. */
   readonly sharedTrigger?: string;
+  /** If a known defect has its name: a sentence on how it differs from that one. */
+  readonly novelty?: string;
+  /** In a suite: the entries under `known` that would accept what it has shown. */
+  readonly entries?: readonly KnownDefect[];
   /** Its shortest story, as lines for people. */
   readonly story: readonly string[];
   /** The same story, as data. */
@@ -68,6 +74,8 @@ export interface KnownResult extends KnownDefect, TrialCount {
   readonly dir: string | null;
   /** The command line that keeps the walk of that failure for every gate. Absent if the suite has one. */
   readonly keep?: string;
+  /** If the entry leaves open what could tell another bug from it: the entry that accepts only what has shown. */
+  readonly narrower?: KnownDefect;
 }
 
 /** How often a defect shows before a change, and what it takes to confirm its fix. */
@@ -94,12 +102,15 @@ export interface Failure {
   /** The ids of the faults in those steps of its story that have a part of the proof, or else of the last. */
   readonly proofFaults: readonly string[];
   readonly text: StoryText;
-  /** What its cluster had gone through by then, if a suite has run it. */
+  /** What its cluster had gone through when it first showed. This and the rest need a history of kvtest. */
   readonly traits?: readonly string[];
+  /** As in `Observed`. */
+  readonly observations?: readonly Observation[];
+  readonly seenMs?: number;
 }
 
 export function summarizeFailure(found: IllustratedViolation): Failure {
-  const { violation, signatures = [violation.signature], trials = [], story } = found;
+  const { violation, signatures = [violation.signature], trials = [], story, observed } = found;
   const steps = (story?.steps ?? []).map(({ faults, events }) => ({
     ids: faults.flatMap((phrase) => (typeof phrase === "string" ? [] : phrase.id)),
     hasProof: events.some(({ kind }) => kind === "proof"),
@@ -114,6 +125,8 @@ export function summarizeFailure(found: IllustratedViolation): Failure {
     trials,
     proofFaults,
     text: tellStory(found),
+    traits: observed?.observations[0]!.traits,
+    ...observed,
   };
 }
 
@@ -122,12 +135,14 @@ export const listDistinct = <T extends { readonly violation: Violation }>(
   failures: readonly T[],
 ): readonly T[] => uniqBy([...failures], ({ violation }) => violation.signature);
 
-/** The number of trials in which the failures of one run have this signature. */
+/** The number of trials in which these failures of one run have shown. Default: whatever their signature. */
 export function countTrials(
   failures: readonly Pick<IllustratedViolation, "violation" | "trials">[],
-  signature: string,
+  signature?: string,
 ): number {
-  const own = failures.filter(({ violation }) => violation.signature === signature);
+  const own = failures.filter(
+    ({ violation }) => signature === undefined || violation.signature === signature,
+  );
   const positions = new Set(own.flatMap(({ trials = [] }) => trials));
   return own.length === 0 ? 0 : Math.max(1, positions.size);
 }
@@ -153,7 +168,17 @@ export function listDefects(run: DiagnosedRun, columns?: number): readonly Defec
 interface DefectFacts
   extends Pick<
     Defect,
-    "name" | "title" | "text" | "dir" | "count" | "trials" | "trigger" | "without" | "sharedTrigger"
+    | "name"
+    | "title"
+    | "text"
+    | "dir"
+    | "count"
+    | "trials"
+    | "trigger"
+    | "without"
+    | "sharedTrigger"
+    | "novelty"
+    | "entries"
   > {
   /** The run whose trials its line repeats. */
   readonly run: Pick<RunConfig, "command" | "rerun">;
@@ -229,23 +254,16 @@ export function describeKnown(known: KnownResult): string {
 }
 
 /**
- * The line of YAML that accepts the defects of a failed test, after those that it accepts already. A known
- * defect gets no reruns, so what only those have shown needs no entry.
+ * The line of YAML with all that a test is to accept: its known defects, each narrowed to what it has
+ * shown, and these new ones. A known defect gets no reruns, so what only those have shown needs no entry.
  */
-export function formatKnownList(known: readonly KnownDefect[], defects: readonly Defect[]): string {
-  const added = defects
-    .filter(({ count }) => count > 0)
-    .map(
-      ({ name, trigger, sharedTrigger }): KnownDefect => ({
-        defect: name,
-        trigger: trigger?.trait ?? sharedTrigger,
-      }),
-    );
-  const entries = [...known, ...added].map(({ defect, trigger, note }) => {
-    const fields = Object.entries({ defect, trigger, note: note && JSON.stringify(note) });
-    return `{ ${fields.flatMap(([name, value]) => (value ? `${name}: ${value}` : [])).join(", ")} }`;
-  });
-  return `known: [${entries.join(", ")}]`;
+export function formatKnownList(
+  known: readonly (KnownDefect & Pick<KnownResult, "narrower">)[],
+  defects: readonly Defect[],
+): string {
+  const narrowed = known.map((entry) => entry.narrower ?? entry);
+  const added = defects.filter(({ count }) => count > 0).flatMap(({ entries = [] }) => entries);
+  return formatEntries(addEntries(narrowed, added));
 }
 
 /** Nobody waits longer for a confirmation. */
@@ -274,7 +292,7 @@ export interface ShownDefect extends Defect {
   readonly heading: string;
   /** Its name, with its count if that says anything. */
   readonly tally: string;
-  /** A sentence on how often reruns have shown it, or none if that has not been measured. */
+  /** Sentences on how it differs from a known defect, and how often reruns have shown it. It may have none. */
   readonly measured: readonly string[];
 }
 
@@ -287,7 +305,9 @@ export const showDefects = (
     label: labelDefect(place),
     heading: capitalize(defect.title),
     tally: describeTally(defect),
-    measured: defect.baseline ? [describeBaseline(defect.baseline)] : [],
+    measured: [defect.novelty, defect.baseline && describeBaseline(defect.baseline)].filter(
+      (sentence) => typeof sentence === "string",
+    ),
   }));
 
 /** All defects in full, as lines. */

@@ -284,6 +284,25 @@ export function explainPattern(pattern: string): {
 
 export const PATTERN_NAMES = [...PATTERNS.keys()];
 
+/** The patterns whose names explain themselves, besides those of limits and of the user's checks. */
+const PLAIN_PATTERNS: readonly Pattern[] = [
+  "value never added",
+  "taken before it was added",
+  "taken twice",
+  "overtaken in the queue",
+  ...CONSISTENCY_NAMES.map((name) => `not ${name}` as const),
+];
+
+/** Returns null unless a checker can find a pattern with this name. */
+export function readPattern(name: string): Pattern | null {
+  const isPattern =
+    PATTERNS.has(name) ||
+    PLAIN_PATTERNS.some((one) => one === name) ||
+    /^the check ".*" failed$/.test(name);
+  // The name has just been compared with all that the type allows.
+  return isPattern ? (name as Pattern) : null;
+}
+
 /**
  * Ranks a pattern by its harm. The most harmful pattern has rank 0, and unknown patterns come last.
  */

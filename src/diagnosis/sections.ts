@@ -24,6 +24,7 @@ import { describeEffects } from "../../checker/run/tested.js";
 import { type Validity } from "../../checker/verdict.js";
 import type { NextStep } from "./advice.js";
 import { formatKnownList, type KnownResult, type ShownDefect, showDefects } from "./defects.js";
+import { describeWidth } from "./known-entries.js";
 import { type Diagnosed } from "./outline.js";
 import type { Result, SweepFacts } from "./result.js";
 import { type Scorecard } from "./scorecard.js";
@@ -234,6 +235,7 @@ function listRemarks(result: Result, detail: Detail): readonly Section[] {
     ...line("known", formatList(reruns?.accepted ?? [])),
     ...(outline.known ?? []).flatMap((known): Section[] => [
       { kind: "known", known },
+      ...line("too wide", describeWidth(known)),
       ...command("keep it", known.keep),
     ]),
     ...line("left out", reruns?.leftOut),
@@ -260,11 +262,14 @@ function listReasons(
 }
 
 function listNextSteps({ advice, test, reruns, outline, defects }: Result): readonly Section[] {
-  const accepting = test?.canAccept && formatKnownList(outline.known ?? [], defects);
+  const { known = [] } = outline;
+  const accepting = test?.canAccept && formatKnownList(known, defects);
+  const narrowing = known.some(({ narrower }) => narrower) && formatKnownList(known, []);
   const whatNow: readonly Section[] =
     advice && "step" in advice ? [{ kind: "advice", ...advice }] : line("what now", advice?.text);
   return [
     ...command("to accept", accepting),
+    ...command("to narrow", !accepting && narrowing),
     ...whatNow,
     ...command("or try", reruns?.other),
     ...command("keep it", reruns?.keep),

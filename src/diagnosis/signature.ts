@@ -8,8 +8,12 @@
 
 import { draw } from "../../checker/base/random.js";
 import type { Finding } from "../../checker/finding.js";
+import type { RunVerdict } from "../../checker/judge.js";
+import { readPattern } from "./patterns.js";
+import type { Symptom } from "./symptoms.js";
 
-const WRONG_ANSWERS = "wrong-answers";
+export const WRONG_ANSWERS = "wrong-answers";
+export const LOST_WRITES = "lost-writes";
 
 /** The signature of each pattern, the most harmful first. All other patterns are wrong answers too. */
 const SIGNATURES = new Map<string, string>([
@@ -17,9 +21,9 @@ const SIGNATURES = new Map<string, string>([
   ["value never written", "changed-data"],
   ["garbage read", "changed-data"],
   ["harmful data", "harmful-data"],
-  ["lost write", "lost-writes"],
-  ["lost append", "lost-writes"],
-  ["missing initial value", "lost-writes"],
+  ["lost write", LOST_WRITES],
+  ["lost append", LOST_WRITES],
+  ["missing initial value", LOST_WRITES],
   // No walk can show this one, so it must not share the reruns of another.
   ["missed first write", "missed-first-write"],
   ["diverged replicas", "diverged-replicas"],
@@ -46,10 +50,24 @@ export const SIGNATURE_STEMS: readonly string[] = [...new Set(SIGNATURES.values(
 /** Matches every signature. None can be a path. */
 export const SIGNATURE_FORM = /^[a-z]+(-[a-z\d]+)*$/;
 
+const removeDigest = (name: string): string =>
+  name.replace(/^(crash|logged-failure|assertion)-[\da-f]{6}$/, "$1");
+
 /** Whether a failure can have this signature. */
-export function isSignature(name: string): boolean {
-  const stem = name.replace(/^(crash|logged-failure|assertion)-[\da-f]{6}$/, "$1");
-  return SIGNATURE_STEMS.includes(stem);
+export const isSignature = (name: string): boolean => SIGNATURE_STEMS.includes(removeDigest(name));
+
+export const isCrash = (signature: string): boolean => removeDigest(signature) === "crash";
+
+/** Whether violations of different kinds have this signature. The two patterns of a crash are one kind. */
+export const hasSeveralKinds = (signature: string): boolean =>
+  [WRONG_ANSWERS, LOST_WRITES, "changed-data", MISSED_LIMIT].includes(signature);
+
+/** Whether a failure with this signature can be of this kind. A limit may have any name. */
+export function canHaveKind(signature: string, kind: string): boolean {
+  const pattern = readPattern(kind);
+  return (
+    signature === MISSED_LIMIT || (pattern !== null && nameSignature({ pattern }) === signature)
+  );
 }
 
 /**
@@ -62,6 +80,14 @@ export function nameSignature({ pattern, variant }: Pick<Finding, "pattern" | "v
 
   const digest = Math.floor(draw(0, 0, variant) * 16 ** 6);
   return `${name}-${digest.toString(16).padStart(6, "0")}`;
+}
+
+/** As `nameSignature`, for a symptom that may also be a missed limit. */
+export function findSignature(symptom: Symptom, { verdicts }: RunVerdict): string {
+  const isLimit = verdicts.some(
+    ({ checker, role }) => checker === symptom.checker && role === "limit",
+  );
+  return isLimit ? MISSED_LIMIT : nameSignature(symptom);
 }
 
 /** Sorts signatures, the most harmful first. Those of equal harm keep their order. */

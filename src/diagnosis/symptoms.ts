@@ -42,6 +42,7 @@ import { completionOf } from "../../checker/workload/evidence.js";
 import { WORKLOAD_CHECKERS } from "../../checker/workload/workload.js";
 import type { Recording } from "./causes.js";
 import { toShownOperation } from "./format.js";
+import { listImpossibleReads } from "./impossible-reads.js";
 import { findPattern } from "./patterns.js";
 import type { RecordedFault } from "./spans.js";
 
@@ -127,6 +128,14 @@ export function listSymptoms(evidence: Judged): readonly Symptom[] {
     if (isCustom || !(isRequired(checker) || checker === "converges")) continue;
     const own = isOfRegisters ? leaveOutMisses(findings, misses) : findings;
     candidates.push(...groupByPattern(checker, own, history));
+  }
+
+  // The checker explains only its first few keys, which one frequent defect may all have taken.
+  if (isOfRegisters && isRequired("linearizable") && history.run !== undefined) {
+    const unlisted = listImpossibleReads(history).filter(
+      ({ pattern }) => !candidates.some((one) => one.pattern === pattern),
+    );
+    candidates.push(...groupByPattern("linearizable", unlisted, history));
   }
 
   const symptoms = candidates.flatMap((candidate) =>

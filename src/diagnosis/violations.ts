@@ -37,9 +37,10 @@ import { type Delivery, describeDelivery, findCauses, findMessage } from "./caus
 import { describeRecord } from "./fault-text.js";
 import { capitalize, formatKey, formatList, toShownOperation, truncate } from "./format.js";
 import type { Proof } from "./messages.js";
+import { type Observed, observe } from "./observations.js";
 import { explainPattern, rankHarm } from "./patterns.js";
 import { checkerName } from "./result-schemas.js";
-import { MISSED_LIMIT, nameSignature } from "./signature.js";
+import { findSignature } from "./signature.js";
 import { collectFaults } from "./spans.js";
 import { buildStory, type Story } from "./story.js";
 import {
@@ -115,6 +116,8 @@ export interface IllustratedViolation {
   readonly events?: readonly number[];
   /** Absent if the violation is about the whole run, or if nothing is known about faults. */
   readonly story?: Story;
+  /** What a suite must accept so that it is a known defect. Absent if kvtest did not record the history. */
+  readonly observed?: Observed;
 }
 
 export interface Diagnosis {
@@ -213,13 +216,6 @@ const FOLLOWS: { readonly [pattern in Pattern]?: (other: Symptom) => boolean } =
   "stale read": ({ checker }) => isAmong(checker, ["linearizable", "consistency"]),
   "new-old inversion": ({ checker }) => checker === "linearizable",
 };
-
-function findSignature(symptom: Symptom, { verdicts }: RunVerdict): string {
-  const isLimit = verdicts.some(
-    ({ checker, role }) => checker === symptom.checker && role === "limit",
-  );
-  return isLimit ? MISSED_LIMIT : nameSignature(symptom);
-}
 
 /**
  * Groups symptoms, which are sorted by harm, into defects. A symptom is a defect of its own if it
@@ -382,6 +378,7 @@ function describeDefect(defect: SymptomGroup, context: Context): IllustratedViol
       .filter((one) => one.show !== example.show)
       .flatMap(({ lost, miss, at }) => (lost ?? miss?.read)?.invoked ?? at ?? []),
     story: story ?? undefined,
+    observed: history.run && observe(symptom, defect.effects, context),
   };
 }
 

@@ -8,6 +8,8 @@ import { basename } from "node:path";
 import { stripVTControlCharacters } from "node:util";
 import { hideSecrets } from "../core/secrets.js";
 import type { NewLine } from "../diagnosis/trace.js";
+import { LOG_INTERVAL_MS } from "../report/dated-logs.js";
+import { readLogTimes } from "./log-times.js";
 import { listLogs, readLogFrom } from "./node-logs.js";
 import { readConfig } from "./run-directory.js";
 import { findFormOfText } from "./trace.js";
@@ -18,20 +20,17 @@ const HINTS_MAX = 2;
 /** A digest of each form of line in the logs of a run. They outlast its folder. */
 export type LogForms = readonly string[];
 
-export const listLogForms = (dir: string): LogForms => [...readForms(dir).keys()].map(digestForm);
+/** @param untilMs later lines are left out, if the run has recorded their times. Default: none is. */
+export const listLogForms = (dir: string, untilMs?: number): LogForms =>
+  [...readForms(dir, untilMs).keys()].map(digestForm);
 
-/**
- * The first few lines of the failed run in `dir` whose forms all `failed` runs have, and no `healthy`
- * one. Without a healthy run nothing is known to be unusual, so there are none.
- */
+/** The first few lines of the run in `dir` whose forms all `failed` runs have, and none of the `others`. */
 export function listHints(
   dir: string,
   failed: readonly LogForms[],
-  healthy: readonly LogForms[],
+  others: readonly LogForms[],
 ): readonly NewLine[] {
-  if (healthy.length === 0) return [];
-
-  const usual = new Set(healthy.flat());
+  const usual = new Set(others.flat());
   const ofFailed = failed.map((forms) => new Set(forms));
   const isHint = (digest: string): boolean =>
     !usual.has(digest) && ofFailed.every((forms) => forms.has(digest));
@@ -44,14 +43,22 @@ export function listHints(
 const digestForm = (form: string): string =>
   createHash("sha256").update(form).digest("base64url").slice(0, 6);
 
-function readForms(dir: string): ReadonlyMap<string, NewLine> {
+function readForms(dir: string, untilMs = Infinity): ReadonlyMap<string, NewLine> {
   const forms = new Map<string, NewLine>();
   // The reference store logs each request, so its lines differ wherever the walks do.
   const config = readConfig(dir);
   if (config.ok && config.value.database.logs === "none") return forms;
 
-  for (const { file } of listLogs(dir)) {
-    const lines = stripVTControlCharacters(readLogFrom(file, 0).bytes.toString()).split("\n");
+  const times = untilMs === Infinity ? [] : readLogTimes(dir);
+  for (const { node, file } of listLogs(dir)) {
+    // A line gets the time of the next measurement, which may itself be late.
+    const marks = times.find((one) => one.node === node)?.marks;
+    const count =
+      marks && (marks.findLast(([ms]) => ms <= untilMs + 2 * LOG_INTERVAL_MS)?.[1] ?? 0);
+    const lines = stripVTControlCharacters(readLogFrom(file, 0).bytes.toString()).split(
+      "\n",
+      count,
+    );
     for (const [i, text] of lines.entries()) {
       const form = findFormOfText(text);
       const first = forms.get(form) ?? { source: `${basename(file)}:${i + 1}`, text, count: 0 };

@@ -31,6 +31,15 @@ export const writeLogTimes = (dir: string, logs: readonly LogTimes[]): void =>
     `${JSON.stringify({ format: FORMAT, logs })}\n`,
   );
 
+/** The list is empty if the run has not recorded any. */
+export function readLogTimes(dir: string): readonly LogTimes[] {
+  const read = parseRunFile(dir, "logTimes", (text) => ({
+    ok: true,
+    value: fileSchema.parse(JSON.parse(text)).logs,
+  }));
+  return read.ok ? read.value : [];
+}
+
 /** A page holds about so many characters of all logs together. */
 const CHARACTERS_MAX = 3_000_000;
 const LINE_LENGTH_MAX = 400;
@@ -46,14 +55,11 @@ export function readDatedLogs(
     locate,
   }: { readonly timesMs: readonly number[]; readonly locate: (file: string) => string },
 ): readonly DatedLog[] {
-  const read = parseRunFile(dir, "logTimes", (text) => ({
-    ok: true,
-    value: fileSchema.parse(JSON.parse(text)).logs,
-  }));
+  const times = readLogTimes(dir);
   const logs = listLogs(dir);
 
   return logs.map(({ node, file }) => {
-    const marks = (read.ok ? read.value : []).find((one) => one.node === node)?.marks ?? [];
+    const marks = times.find((one) => one.node === node)?.marks ?? [];
     const count = marks.at(-1)?.[1] ?? 0;
     const all = count === 0 ? [] : readLogFrom(file, 0).bytes.toString().split("\n", count);
     const centres = timesMs.map(

@@ -8,7 +8,6 @@ import { requireValue } from "../core/usage-error.js";
 import { MISSED_LIMIT } from "../diagnosis/signature.js";
 import { describeRunError } from "../harness/worker.js";
 import type { RunSummary } from "../record/cluster.js";
-import { findKnown } from "../record/known.js";
 import { listClusterRecords, type SearchRecord } from "../record/records.js";
 import { locateFailure, type RerunResults } from "../record/summary.js";
 import { groupFailures, listSightings, type Sighting } from "../record/triggers.js";
@@ -51,7 +50,7 @@ export class FoundDefects {
     const reruns = listClusterRecords(records.filter(isOfReruns)).flatMap(
       ({ summary }) => summary ?? [],
     );
-    const further = listSightings(reruns).filter(({ failure }) => !findKnown(known, failure));
+    const further = listSightings(reruns, known);
     const bySignature = groupBy(further, ({ failure }) => failure.violation.signature);
     for (const { signature } of groups) delete bySignature[signature];
 

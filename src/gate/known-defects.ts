@@ -4,10 +4,11 @@ import { partition } from "es-toolkit";
 import { formatCount, formatList } from "../../checker/base/text.js";
 import type { KnownDefect } from "../core/traits.js";
 import { nameDefect } from "../diagnosis/defects.js";
+import { describeEntry } from "../diagnosis/known-entries.js";
 import type { Outline } from "../diagnosis/outline.js";
 import type { RunSummary } from "../record/cluster.js";
+import { countKnown } from "../record/known.js";
 import type { Conclusion } from "../record/summary.js";
-import { countKnown } from "../record/triggers.js";
 import { formatKeepCommand } from "../rerun/keep-walk.js";
 import { NO_TURN } from "../search/evidence.js";
 import type { SelectedSuite } from "./select-tests.js";
@@ -29,7 +30,7 @@ export function addKnownDefects(
   if (conclusion.status !== "valid") return { ...conclusion, outline };
 
   const hidden = {
-    what: known.map(({ defect, trigger }) => `other ${nameDefect(defect, trigger)}`),
+    what: known.map((entry) => `other ${describeEntry(entry)}`),
     why: "they would count as known",
     isLargest: true,
   };

@@ -17,7 +17,7 @@ import type { RunControls } from "../harness/run-controls.js";
 import { describeRunError } from "../harness/worker.js";
 import { addSlowWalks } from "../plan/repeat-walk.js";
 import { isAbandonedWait } from "../record/cluster.js";
-import { addTraits, hasOnlyKnown } from "../record/known.js";
+import { hasOnlyKnown } from "../record/known.js";
 import {
   keepSettled,
   listClusterRecords,
@@ -322,7 +322,7 @@ async function runAlone(
     throw new Error(NO_TAKEOVER);
   }
 
-  const summary = addTraits(summarizeRun(ended), reports, true);
+  const summary = summarizeRun(ended);
   const only = { status, because, summary };
   const joined = { ...joinClusters([only], [only], { known }), status, because };
   const accepted = isWhollyTested(reports, findSign(ended))

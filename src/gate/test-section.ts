@@ -19,7 +19,7 @@ import { listSections, type Section } from "../diagnosis/sections.js";
 import { listParagraphs } from "../diagnosis/story-text.js";
 import { nameBugReport } from "../directory/files.js";
 import { findPage } from "../directory/page-links.js";
-import { findKnown, hasOnlyKnown } from "../record/known.js";
+import { hasOnlyKnown, isKnown } from "../record/known.js";
 import { renderAssertions } from "../report/assertions-section.js";
 import { type Content, type Html, html } from "../report/chart/html.js";
 import { renderVerdictIcon } from "../report/chart/verdict-icon.js";
@@ -198,8 +198,7 @@ function markLane({ cluster }: Lane, { id, result, pageDir }: ShownTest): LaneMa
   const { dir = null, findings = [] } = cluster.summary ?? {};
   const { defects, outline } = result.attempts.at(-1)!;
   const known = outline?.known ?? [];
-  const places = listDistinct(findings)
-    .filter((failure) => !findKnown(known, failure))
+  const places = listDistinct(findings.filter((failure) => !isKnown(known, failure)))
     .map(({ violation, traits = [] }) =>
       defects.findIndex(
         ({ name, trigger }) =>
@@ -208,11 +207,11 @@ function markLane({ cluster }: Lane, { id, result, pageDir }: ShownTest): LaneMa
     )
     .filter((place) => place >= 0)
     .toSorted((a, b) => a - b);
-  const isKnown = hasOnlyKnown(known, cluster);
-  const failure = isKnown ? "known" : `✕ ${places.map(labelDefect).join(" ")}`;
+  const isAccepted = hasOnlyKnown(known, cluster);
+  const failure = isAccepted ? "known" : `✕ ${places.map(labelDefect).join(" ")}`;
   return {
     text: cluster.status === "invalid" ? failure : "?",
-    isNew: cluster.status === "invalid" && !isKnown,
+    isNew: cluster.status === "invalid" && !isAccepted,
     href: findPage(dir, pageDir) ?? (places.length === 0 ? `#${id}` : `#${id}-${places[0]}`),
   };
 }

@@ -1,37 +1,40 @@
 /** Which failures are those of the defects that a suite accepts. Pure. */
 
 import type { KnownDefect } from "../core/traits.js";
-import type { TrialReport } from "../core/trial.js";
-import type { Failure } from "../diagnosis/defects.js";
+import { countTrials, type Failure, type KnownResult } from "../diagnosis/defects.js";
+import { accepts, hasTrigger, narrowEntry } from "../diagnosis/known-entries.js";
+import type { Observation } from "../diagnosis/observations.js";
 import type { ClusterRecord, RunSummary } from "./cluster.js";
 import type { Judge } from "./weigh.js";
 
-/**
- * Gives each failure of a run the traits of its trials. A cluster of a search ends with the trial that has
- * failed, whereas a whole test `goesOn`, and its later trials are no trigger.
- */
-export function addTraits(
-  run: RunSummary,
-  trials: readonly Pick<TrialReport, "traits">[],
-  goesOn: boolean,
-): RunSummary {
-  const addTo = (failure: Failure): Failure => {
-    const count = goesOn ? Math.min(...failure.trials) + 1 : Infinity;
-    const traits = trials.slice(0, count).findLast((one) => one.traits !== undefined)?.traits;
-    return { ...failure, traits };
-  };
-  return { ...run, findings: run.findings.map(addTo) };
+/** As much of a failure as decides whether it is known. */
+type Shown = Pick<Failure, "observations" | "traits"> & {
+  readonly violation: { readonly signature: string; readonly pattern?: string };
+};
+
+/** A failure without observations has shown its own pattern, in no known place. */
+export const listObservations = ({
+  observations,
+  violation: { signature, pattern = signature },
+  traits = [],
+}: Shown): readonly Observation[] => observations ?? [{ signature, kind: pattern, traits }];
+
+/** What a failure has shown, and no entry accepts. */
+export function listUnaccepted(
+  known: readonly KnownDefect[],
+  failure: Shown,
+): readonly Observation[] {
+  const all = listObservations(failure);
+  const own = all.filter(({ isImplied }) => !isImplied);
+  const accepting = known.filter((entry) => own.some((seen) => accepts(entry, seen)));
+  const isAccepted = (seen: Observation): boolean =>
+    known.some((entry) => accepts(entry, seen)) ||
+    (seen.isImplied === true && accepting.some((entry) => hasTrigger(entry, seen)));
+  return all.filter((seen) => !isAccepted(seen));
 }
 
-/** The first entry that accepts this failure, if one does. */
-export const findKnown = (
-  known: readonly KnownDefect[],
-  { violation, traits = [] }: Pick<Failure, "traits"> & { violation: { signature: string } },
-): KnownDefect | undefined =>
-  known.find(
-    ({ defect, trigger }) =>
-      defect === violation.signature && (trigger === undefined || traits.includes(trigger)),
-  );
+export const isKnown = (known: readonly KnownDefect[], failure: Shown): boolean =>
+  known.length > 0 && listUnaccepted(known, failure).length === 0;
 
 /** Whether the cluster has failed, but only with these defects. */
 export function hasOnlyKnown(
@@ -40,10 +43,45 @@ export function hasOnlyKnown(
 ): boolean {
   const findings = summary?.findings ?? [];
   return (
-    status === "invalid" && findings.length > 0 && findings.every((one) => findKnown(known, one))
+    status === "invalid" && findings.length > 0 && findings.every((one) => isKnown(known, one))
   );
 }
 
 export const acceptKnown =
   (known: readonly KnownDefect[] = []): Judge =>
   (cluster) => ({ ...cluster, isKnown: hasOnlyKnown(known, cluster) });
+
+/** Counts each known defect in these runs, among the trials that have had its trigger. */
+export function countKnown(
+  known: readonly KnownDefect[],
+  runs: readonly RunSummary[],
+  trials: readonly { readonly traits?: readonly string[] }[],
+): readonly KnownResult[] {
+  return known.map((entry) => {
+    const listAccepted = (failure: Failure): readonly Observation[] =>
+      listObservations(failure).filter(
+        (seen) => !seen.isImplied && known.find((one) => accepts(one, seen)) === entry,
+      );
+    const shown = runs
+      .map(({ dir, findings }) => ({
+        dir,
+        failures: findings.filter((one) => listAccepted(one).length > 0),
+      }))
+      .filter(({ failures }) => failures.length > 0);
+    // Only a run that has a defect of this name can be rerun for it, or give its walk.
+    const telling = shown.find(
+      ({ dir, failures }) =>
+        dir !== null && failures.some(({ violation }) => violation.signature === entry.defect),
+    );
+    return {
+      ...entry,
+      count: shown.reduce((sum, { failures }) => sum + countTrials(failures), 0),
+      trials: trials.filter(({ traits = [] }) => hasTrigger(entry, { traits })).length,
+      dir: telling?.dir ?? null,
+      narrower: narrowEntry(
+        entry,
+        shown.flatMap(({ failures }) => failures.flatMap(listAccepted)),
+      ),
+    };
+  });
+}

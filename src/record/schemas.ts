@@ -26,7 +26,27 @@ export const storyTextSchema: z.ZodType<StoryText> = z.object({
     .optional(),
 });
 
-const known = z.object({ defect: z.string(), trigger: z.string().optional() });
+export const observationsSchema = z
+  .array(
+    z.object({
+      signature: z.string(),
+      kind: z.string(),
+      place: z.string().optional(),
+      lost: count.optional(),
+      traits: texts,
+      isImplied: z.boolean().optional(),
+    }),
+  )
+  .min(1)
+  .readonly();
+
+const known = z.object({
+  defect: z.string(),
+  kinds: texts.optional(),
+  places: texts.optional(),
+  maxLost: count.optional(),
+  trigger: z.string().optional(),
+});
 
 const outlineSchema = z.object({
   title: z.string(),
@@ -49,7 +69,7 @@ const outlineSchema = z.object({
     .array(z.object({ during: z.string(), waitedMs: z.number(), isServed: z.boolean() }))
     .optional(),
   blocked: z.object({ outages: count, keys: count, ms: z.number(), during: z.string() }).optional(),
-  known: z.array(known.extend({ count, trials: count })).optional(),
+  known: z.array(known.extend({ count, trials: count, narrower: known.optional() })).optional(),
 });
 
 const violationSchema = z.object({ signature: z.string(), title: z.string() });
@@ -79,6 +99,8 @@ const summary = z.object({
       signatures: texts,
       text: storyTextSchema,
       traits: texts.optional(),
+      observations: observationsSchema.optional(),
+      seenMs: z.number().optional(),
     }),
   ),
   trials: count,
@@ -120,6 +142,8 @@ const attempt = z.object({
       title: z.string(),
       story: texts,
       text: storyTextSchema,
+      novelty: z.string().optional(),
+      entries: z.array(known).optional(),
       rerun: z.object(rerunCommand.omit({ start: true }).shape).nullish(),
     }),
   ),

@@ -2,6 +2,7 @@
 
 import { sortBy } from "es-toolkit";
 import type { Defect } from "../diagnosis/defects.js";
+import type { Observation } from "../diagnosis/observations.js";
 import { formatStory, type StoryText } from "../diagnosis/story-text.js";
 import { type LogForms, listHints, listLogForms } from "../directory/log-contrast.js";
 
@@ -18,19 +19,27 @@ export interface JudgedCluster {
     readonly text: StoryText;
     /** What its cluster had gone through by then. */
     readonly traits?: readonly string[];
+    /** Those of all its failures with this signature. */
+    readonly observations?: readonly Observation[];
+    /** As in `Observed`. */
+    readonly seenMs?: number;
   }[];
 }
 
 export const measureStory = (text: StoryText): number => formatStory(text).length;
 
-/**
- * Gives the shortest story that has this signature, which at least one of the clusters must have.
- * @param telling the folders of the clusters whose stories may be chosen. Default: all.
- */
+interface Context {
+  /** The folders of the clusters whose stories may be chosen. Default: all. */
+  readonly telling?: readonly (string | null)[];
+  /** Further clusters, which have other defects, whatever their signatures are. Default: none. */
+  readonly others?: readonly JudgedCluster[];
+}
+
+/** Gives the shortest story that has this signature, which at least one of the clusters must have. */
 export function explainDefect(
   signature: string,
   clusters: readonly JudgedCluster[],
-  telling?: readonly (string | null)[],
+  { telling, others = [] }: Context = {},
 ): Pick<Defect, "title" | "text" | "dir"> {
   const failed = clusters.flatMap((cluster) => {
     const failure = cluster.failures.find((one) => one.signature === signature);
@@ -47,11 +56,20 @@ export function explainDefect(
   const healthy = clusters.filter(({ failures }) => failures.length === 0);
   if (text.excerpt !== null || dir === null || healthy.length === 0) return { title, text, dir };
 
-  const ofFailed = failed.map((one) => readForms(one.cluster));
-  const lines = listHints(dir, ofFailed, healthy.map(readForms));
+  // Where each cluster has a further defect too, a line may belong to either.
+  if (failed.every((one) => one.cluster.failures.length > 1)) return { title, text, dir };
+
+  // What was logged after a violation has not caused it.
+  const ofFailed = failed.map((one) => readForms(one.cluster, one.seenMs));
+  const without = clusters.filter((one) => !failed.some((own) => own.cluster === one));
+  const lines = listHints(
+    dir,
+    ofFailed,
+    [...without, ...others].map((one) => readForms(one)),
+  );
   const heading = `Logged only by clusters that failed (${failed.length} failed, ${healthy.length} passed):`;
   return { title, text: lines.length === 0 ? text : { ...text, hints: { heading, lines } }, dir };
 }
 
-const readForms = ({ dir, logForms }: JudgedCluster): LogForms =>
-  logForms ?? (dir === null ? [] : listLogForms(dir));
+const readForms = ({ dir, logForms }: JudgedCluster, untilMs?: number): LogForms =>
+  logForms ?? (dir === null ? [] : listLogForms(dir, untilMs));

@@ -1,6 +1,6 @@
 /** What a search keeps of each run, and how it tells several runs as one. */
 
-import { groupBy, isEqual, sortBy, sumBy, uniqBy } from "es-toolkit";
+import { groupBy, isEqual, sortBy, sumBy, union, uniqBy } from "es-toolkit";
 import { formatCount, formatNumber } from "../../checker/base/text.js";
 import { findDetails } from "../../checker/checks.js";
 import { joinAssertions } from "../../checker/run/assertions.js";
@@ -38,8 +38,9 @@ import { sortByHarm } from "../diagnosis/signature.js";
 import { countTabulated } from "../diagnosis/trial-table.js";
 import { listLatencies } from "../report/test-history.js";
 import type { FinishedRun } from "../run/result.js";
+import { compareWithKnown } from "./acceptance.js";
 import type { ClusterRecord, RunSummary } from "./cluster.js";
-import { findKnown } from "./known.js";
+import { listObservations } from "./known.js";
 import { listEndedClusters, type SearchRecord } from "./records.js";
 import { explainDefect, type JudgedCluster, measureStory } from "./stories.js";
 import { type FailureGroup, listSightings, type Sighting } from "./triggers.js";
@@ -228,7 +229,7 @@ function findDefects(
   const judged = listSummaries([...all, ...reruns.clusters].filter(hasVerdict));
   const trials = sumBy(listSummaries(all), (run) => run.trials);
   const groupBySignature = (runs: readonly RunSummary[]): readonly FailureGroup[] => {
-    const unknown = listSightings(runs).filter(({ failure }) => !findKnown(known, failure));
+    const unknown = listSightings(runs, known);
     return Object.entries(groupBy(unknown, ({ failure }) => failure.violation.signature)).map(
       ([signature, sightings]) => ({ signature, sightings, suspects: [], without: [], trials }),
     );
@@ -253,30 +254,46 @@ function findDefects(
       ({ first }) => (first?.repeats ?? locate(chosen)) === locate(chosen),
     );
     const telling = [run, ...listSummaries(repeated)];
-    const compared = judged.filter(
-      (one) =>
-        one.findings.length === 0 ||
-        telling.includes(one) ||
-        sightings.some((own) => own.run === one),
+    // The reruns of its other failures most likely have the same defect.
+    const isOfOtherReruns = (one: RunSummary): boolean =>
+      reruns.clusters.some(({ summary }) => summary === one) &&
+      one.findings.some(({ violation }) => violation.signature === name);
+    const ofReruns = listSightings(listSummaries(repeated), known).filter(
+      (one) => one.failure.violation.signature === name,
     );
+    const own = [
+      ...sightings,
+      ...ofReruns.filter((one) => !sightings.some((it) => it.run === one.run)),
+    ];
+    const compared = [
+      // The story must be that of the new failure, also if its run has a known one with that name.
+      ...own.map((one) =>
+        toJudgedCluster({ ...one.run, findings: union(one.failures, one.run.findings) }),
+      ),
+      ...judged.filter(({ findings }) => findings.length === 0).map(toJudgedCluster),
+    ];
 
-    const sharedTrigger = known
-      .flatMap((entry) => entry.trigger ?? [])
-      .find((trait) => sightings.every((one) => one.failure.traits?.includes(trait)));
+    const others = judged.filter(
+      (one) =>
+        one.findings.length > 0 && !own.some((it) => it.run === one) && !isOfOtherReruns(one),
+    );
 
     const among = without.length > 0 ? group.trials : trials;
     const defect = createDefect({
       name,
-      ...explainDefect(
-        name,
-        compared.map(toJudgedCluster),
-        telling.map(({ dir }) => dir),
-      ),
-      count: counted.includes(group)
-        ? sumBy(sightings, (one) => countTrials(one.run.findings, name))
-        : 0,
+      ...explainDefect(name, compared, {
+        telling: telling.map(({ dir }) => dir),
+        others: others.map(toJudgedCluster),
+      }),
+      count: counted.includes(group) ? sumBy(sightings, (one) => countTrials(one.failures)) : 0,
       trials: sightings.every((one) => one.run.trials === 0) ? 0 : among,
-      ...(trigger ? { trigger } : sharedTrigger !== undefined && { sharedTrigger }),
+      ...(trigger && { trigger }),
+      ...compareWithKnown(known, {
+        name,
+        trigger: trigger?.trait,
+        found: sightings.flatMap(({ failures }) => failures),
+        repeated: ofReruns.flatMap(({ failures }) => failures),
+      }),
       ...(without.length > 0 && { without }),
       run,
       place,
@@ -294,12 +311,19 @@ function findDefects(
 export const toJudgedCluster = ({ dir, logForms, findings }: RunSummary): JudgedCluster => ({
   dir,
   logForms,
-  failures: listDistinct(findings).map(({ violation: { signature, title }, text, traits }) => ({
-    signature,
-    title,
-    text,
-    ...(traits && { traits }),
-  })),
+  failures: listDistinct(findings).map(
+    ({ violation: { signature, title }, text, traits, seenMs }) => {
+      const alike = findings.filter(({ violation }) => violation.signature === signature);
+      return {
+        signature,
+        title,
+        text,
+        ...(traits && { traits }),
+        observations: alike.flatMap(listObservations),
+        seenMs,
+      };
+    },
+  ),
 });
 
 /** A campaign may have thousands of clusters, and the reason of each has its own figures. */

@@ -4,34 +4,38 @@
  * Each walk has only some traits, so the search is an experiment on them, and nothing need be rerun.
  */
 
-import { difference, minBy, partition, uniq } from "es-toolkit";
+import { difference, intersection, minBy, partition, uniq } from "es-toolkit";
 import type { KnownDefect } from "../core/traits.js";
-import {
-  countTrials,
-  type Failure,
-  type KnownResult,
-  listDistinct,
-  type TrialCount,
-  type Trigger,
-} from "../diagnosis/defects.js";
+import { type Failure, listDistinct, type TrialCount, type Trigger } from "../diagnosis/defects.js";
 import { sortByHarm } from "../diagnosis/signature.js";
 import type { RunSummary } from "./cluster.js";
 import { computeLuck } from "./fisher.js";
-import { findKnown } from "./known.js";
+import { isKnown } from "./known.js";
 import type { SearchRecord } from "./records.js";
 import { selectClusters, type Weighed, type WeighedTrial, weighRecords } from "./weigh.js";
 
-/** A failure, and the run that has shown it. */
+/** The failures of one run that have one signature, and that the suite does not accept. */
 export interface Sighting {
   readonly run: RunSummary;
+  readonly failures: readonly Failure[];
+  /** The most harmful of them. */
   readonly failure: Failure;
-  /** Its position among the defects of that run. */
+  /** The position of their signature among the defects of that run. */
   readonly place: number;
 }
 
-export const listSightings = (runs: readonly RunSummary[]): readonly Sighting[] =>
+/** One run may have a known and a new failure with the same signature. */
+export const listSightings = (
+  runs: readonly RunSummary[],
+  known: readonly KnownDefect[],
+): readonly Sighting[] =>
   runs.flatMap((run) =>
-    listDistinct(run.findings).map((failure, place) => ({ run, failure, place })),
+    listDistinct(run.findings).flatMap(({ violation: { signature } }, place) => {
+      const failures = run.findings.filter(
+        (one) => one.violation.signature === signature && !isKnown(known, one),
+      );
+      return failures[0] === undefined ? [] : { run, failures, failure: failures[0], place };
+    }),
   );
 
 /** The failures of one defect that the suite does not accept. */
@@ -40,7 +44,7 @@ export interface FailureGroup {
   readonly trigger?: Trigger;
   /** Without a trigger: the traits that would be its triggers if luck could not explain their counts. */
   readonly suspects: readonly Trigger[];
-  /** The triggers of the known defects and of the earlier groups with this signature. */
+  /** The triggers that it has lacked: those of known defects and of earlier groups with this signature. */
   readonly without: readonly string[];
   /** The number of trials on clusters that had had none of those. */
   readonly trials: number;
@@ -59,19 +63,21 @@ export function groupFailures(
   known: readonly KnownDefect[] = [],
 ): readonly FailureGroup[] {
   const weighed = weighRecords(records);
-  const all = listSightings(listFailedRuns(weighed)).filter(
-    ({ failure }) => !findKnown(known, failure),
-  );
+  const all = listSightings(listFailedRuns(weighed), known);
   const avoided = weighed.trials.flatMap(({ record: { avoids = [], suspects = [] } }) =>
     difference(avoids, suspects),
   );
 
   return sortByHarm(uniq(all.map(({ failure }) => failure.violation.signature))).flatMap(
     (signature) => {
-      const given = known.flatMap(({ defect, trigger }) =>
-        defect === signature ? (trigger ?? []) : [],
+      const own = all.filter(({ failure }) => failure.violation.signature === signature);
+      // A failure may have the trigger of a known defect, and be new for its kind, its place or its size.
+      const given = known
+        .flatMap(({ defect, trigger }) => (defect === signature ? (trigger ?? []) : []))
+        .filter((trait) => own.every(({ failure }) => !failure.traits?.includes(trait)));
+      const walks = listWalks(weighed, signature, own).filter(({ traits }) =>
+        lacksAll(traits, given),
       );
-      const walks = listWalks(weighed, signature).filter(({ traits }) => lacksAll(traits, given));
       const triggers = findTriggers(walks, (trait, traits) =>
         avoided.includes(trait) ? TRIGGER_RISK : TRIGGER_RISK / traits,
       );
@@ -79,11 +85,9 @@ export function groupFailures(
       // A failure belongs to the first trigger that it has had. The last group has those without any.
       return [...triggers, undefined].flatMap((trigger, place) => {
         const without = [...given, ...triggers.slice(0, place).map(({ trait }) => trait)];
-        const sightings = all.filter(
-          ({ failure: { violation, traits = [] } }) =>
-            violation.signature === signature &&
-            lacksAll(traits, without) &&
-            (!trigger || traits.includes(trigger.trait)),
+        const sightings = own.filter(
+          ({ failure: { traits = [] } }) =>
+            lacksAll(traits, without) && (!trigger || traits.includes(trigger.trait)),
         );
         const trials = weighed.trials.filter(({ record }) =>
           lacksAll(record.traits ?? [], without),
@@ -104,23 +108,30 @@ const listFailedRuns = (weighed: Weighed): readonly RunSummary[] =>
   selectClusters(weighed, "failed").flatMap(({ record }) => record.summary ?? []);
 
 /** Leaves out the trials that were not drawn, those that another defect has ended, and those after which a failure is passed over. */
-const listWalks = ({ trials }: Weighed, signature: string): readonly Walk[] =>
-  trials.flatMap((trial) => {
+function listWalks(
+  { trials }: Weighed,
+  signature: string,
+  sightings: readonly Sighting[],
+): readonly Walk[] {
+  const byRun = new Map(sightings.map((one) => [one.run, one]));
+  return trials.flatMap((trial): Walk | [] => {
     const { traits, accepted = [], isKept } = trial.record;
-    const hasFailed = showsSignature(trial, signature);
-    const hasPassed = trial.worth === "counts" || trial.worth === "unchecked";
-    return traits && !isKept && !accepted.includes(signature) && (hasFailed || hasPassed)
-      ? { traits, hasFailed }
-      : [];
-  });
+    if (!traits || isKept || accepted.includes(signature)) return [];
 
-function showsSignature({ record, worth, cluster }: WeighedTrial, signature: string): boolean {
-  const own = cluster?.record.summary?.findings.filter(
-    ({ violation }) => violation.signature === signature,
-  );
-  if (cluster?.standing !== "failed" || !own?.length) return false;
-  if (cluster.record.whole === undefined) return worth === "shows-defect";
-  return own.some(({ trials }) => trials.includes(cluster.trials.indexOf(record)));
+    const run = trial.cluster?.record.summary;
+    const sighting = run && byRun.get(run);
+    if (sighting && isShownBy(trial, sighting)) {
+      // What the rest of the walk has done after the violation is not to blame for it.
+      return { traits: intersection(traits, sighting.failure.traits ?? traits), hasFailed: true };
+    }
+    const hasPassed = trial.worth === "counts" || trial.worth === "unchecked";
+    return hasPassed ? { traits, hasFailed: false } : [];
+  });
+}
+
+function isShownBy({ record, worth, cluster }: WeighedTrial, { failures }: Sighting): boolean {
+  if (cluster?.record.whole === undefined) return worth === "shows-defect";
+  return failures.some(({ trials }) => trials.includes(cluster.trials.indexOf(record)));
 }
 
 /** The chance that one look at the walks finds a trigger where there is none. A search looks many times. */
@@ -179,23 +190,4 @@ function findUnlikeliest(walks: readonly Walk[], findRisk: FindRisk): Trigger | 
       trigger.with.count > 0 && luck <= findRisk(trigger.trait, compared.length),
   );
   return minBy(unlikely, ({ luck }) => luck)?.trigger;
-}
-
-/** Counts each known defect in these runs, among the trials that have had its trigger. */
-export function countKnown(
-  known: readonly KnownDefect[],
-  runs: readonly RunSummary[],
-  trials: readonly { readonly traits?: readonly string[] }[],
-): readonly KnownResult[] {
-  return known.map((entry) => {
-    const own = listSightings(runs).filter(({ failure }) => findKnown(known, failure) === entry);
-    const { defect, trigger } = entry;
-    return {
-      ...entry,
-      count: own.reduce((sum, { run }) => sum + countTrials(run.findings, defect), 0),
-      trials: trials.filter(({ traits }) => trigger === undefined || traits?.includes(trigger))
-        .length,
-      dir: own.find(({ run }) => run.dir !== null)?.run.dir ?? null,
-    };
-  });
 }

@@ -109,7 +109,7 @@ export const buildPageContent = (input: ReportInput): PageContent => {
     payload: {
       status: verdict.status,
       summary: summarize(result, verdict),
-      violations: violations.map((one) => omit(one, ["events"])),
+      violations: violations.map((one) => omit(one, ["events", "observed"])),
       defects:
         config === null
           ? []

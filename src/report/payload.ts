@@ -24,7 +24,7 @@ export interface Payload {
   readonly status: Validity;
   /** Shown instead of a violation if the run is valid or inconclusive. */
   readonly summary: Summary;
-  readonly violations: readonly Omit<ShownViolation, "events">[];
+  readonly violations: readonly Omit<ShownViolation, "events" | "observed">[];
   /** The violations by their signatures. The page tells their stories itself. */
   readonly defects: readonly DefectOnPage[];
   /** The required checks that could not decide. They are listed only if there is a violation. */

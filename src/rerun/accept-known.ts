@@ -3,7 +3,7 @@
 import { uniq } from "es-toolkit";
 import { toValidity, type Validity } from "../../checker/verdict.js";
 import type { KnownDefect } from "../core/traits.js";
-import { findKnown } from "../record/known.js";
+import { isKnown } from "../record/known.js";
 import type { Rerun } from "./reruns.js";
 
 interface Reruns {
@@ -20,17 +20,17 @@ export function acceptKnownInReruns(
   { sought, reruns, isConfirmed }: Reruns,
 ): { readonly status: Validity; readonly accepted: readonly string[] } {
   const failures = reruns.flatMap(({ run }) => run?.failures ?? []);
-  const isKnown = ({ signature, traits }: (typeof failures)[number]): boolean =>
-    signature !== sought && findKnown(known, { violation: { signature }, traits }) !== undefined;
+  const isAccepted = ({ signature, ...shown }: (typeof failures)[number]): boolean =>
+    signature !== sought && isKnown(known, { ...shown, violation: { signature } });
   const accepted = uniq(failures.map(({ signature }) => signature)).filter((name) =>
-    failures.every((one) => one.signature !== name || isKnown(one)),
+    failures.every((one) => one.signature !== name || isAccepted(one)),
   );
 
   // A rerun whose cluster was killed has no list of its failures.
   const isViolated = reruns.some(
     ({ result, run }) =>
       result === "failed" &&
-      !(run !== undefined && run.failures.length > 0 && run.failures.every(isKnown)),
+      !(run !== undefined && run.failures.length > 0 && run.failures.every(isAccepted)),
   );
   return { status: toValidity({ isViolated, isUndecided: !isConfirmed }), accepted };
 }

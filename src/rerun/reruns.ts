@@ -7,7 +7,7 @@ import * as z from "zod";
 import { TRIAL_ENDS } from "../core/trial.js";
 import { SIGNATURE_FORM } from "../diagnosis/signature.js";
 import { findChangeBeforeGoingOn, programStateSchema } from "../record/program-state.js";
-import { storyTextSchema } from "../record/schemas.js";
+import { observationsSchema, storyTextSchema } from "../record/schemas.js";
 
 const count = z.int().nonnegative();
 const lines = z.array(z.string()).readonly();
@@ -52,6 +52,8 @@ const endedRunSchema = z.object({
         title: z.string(),
         text: storyTextSchema,
         traits: lines.exactOptional(),
+        observations: observationsSchema.optional(),
+        seenMs: z.number().optional(),
       }),
     )
     .readonly(),

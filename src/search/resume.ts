@@ -8,7 +8,6 @@ import { basename, join } from "node:path";
 import { takeWhile, uniq } from "es-toolkit";
 import { SILENT_OBSERVER } from "../core/observer.js";
 import type { ClusterEnd, ClusterRecord, RunSummary } from "../record/cluster.js";
-import { addTraits } from "../record/known.js";
 import { keepSettled, listTrialRecords, type SearchRecord } from "../record/records.js";
 import { summarizeRun } from "../record/summary.js";
 import type { TrialRecord } from "../record/trial.js";
@@ -62,11 +61,7 @@ export function recordLateVerdicts(
     const cluster = firstFree + i;
     const copies = trials.map((trial) => ({ ...trial, cluster }));
     const group = trials[0]?.group;
-    const summary = verdict.summary && addTraits(verdict.summary, trials, false);
-    return [
-      ...copies,
-      { kind: "cluster", cluster, group, neighbours: 0, endedMs, ...verdict, summary },
-    ];
+    return [...copies, { kind: "cluster", cluster, group, neighbours: 0, endedMs, ...verdict }];
   });
 }
 

@@ -23,12 +23,11 @@ import {
   type ClusterRecord,
   type RunSummary,
 } from "../record/cluster.js";
-import { addTraits, findKnown, hasOnlyKnown } from "../record/known.js";
+import { hasOnlyKnown, isKnown } from "../record/known.js";
 import {
   keepSettled,
   listClusterRecords,
   listEndedClusters,
-  listTrialRecords,
   type SearchRecord,
 } from "../record/records.js";
 import { summarizeRun } from "../record/summary.js";
@@ -461,7 +460,7 @@ class Search {
     this.#record(record);
     if (this.#isViolation(record)) {
       const failure = record.summary!.findings.find(
-        (one) => !findKnown(this.#options.known ?? [], one),
+        (one) => !isKnown(this.#options.known ?? [], one),
       );
       this.#announce(null, failure ? describeExample(failure.violation) : record.because);
     }
@@ -478,11 +477,10 @@ class Search {
   /** Sums up the run of a cluster, and removes its folder unless that is still of use. */
   #summarize(cluster: Cluster, run: FinishedRun, end: ClusterEnd): RunSummary {
     const { summarize = summarizeRun, signal, known = [] } = this.#options;
-    const trials = listTrialRecords(this.records).filter((one) => one.cluster === cluster.number);
-    const found = addTraits(summarize(run), trials, cluster.whole !== undefined);
+    const found = summarize(run);
     // Such a cluster is a part of a pass, and may be the only one that says what that has left out.
-    const isKnown = hasOnlyKnown(known, { status: run.verdict.status, summary: found });
-    const summary = isKnown
+    const isAccepted = hasOnlyKnown(known, { status: run.verdict.status, summary: found });
+    const summary = isAccepted
       ? { ...found, outline: { ...found.outline, ...outlinePass(run.verdict) } }
       : found;
     // The process that goes on with the search checks the walks in that history.
@@ -490,6 +488,8 @@ class Search {
 
     const earlier = listEndedClusters(this.records)
       .filter(({ group }) => group === cluster.first.group)
+      // The folders of a known defect must not take the room of a new one with its name.
+      .filter((other) => hasOnlyKnown(known, other) === isAccepted)
       .flatMap((other) => other.summary ?? []);
     const { excuses, scorecard } = summary.outline;
     const hasShownNothing = !excuses && scorecard.every(({ status }) => status !== "invalid");

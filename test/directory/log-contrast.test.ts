@@ -6,6 +6,7 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { formatStory } from "../../src/diagnosis/story-text.js";
 import { listLogForms } from "../../src/directory/log-contrast.js";
+import { writeLogTimes } from "../../src/directory/log-times.js";
 import { explainDefect, type JudgedCluster } from "../../src/record/stories.js";
 import { freshDir } from "../cli/kvtest.js";
 import { rounds } from "../support/rounds.js";
@@ -56,7 +57,7 @@ test("a line that differs only in its figures and its node is found, with its fi
   ]);
 });
 
-test("a hint is a line that all clusters with the defect have, and no healthy one, even if its folder is gone", () => {
+test("a hint is a line that all clusters with the defect have, and no other one, even if its folder is gone", () => {
   const cluster = fc.record({
     n1: fc.subarray(["voted", "elected", "woke"]),
     signature: fc.constantFrom("hang", "lost-writes", undefined, undefined),
@@ -74,8 +75,7 @@ test("a hint is a line that all clusters with the defect have, and no healthy on
     const expected = first.n1.filter(
       (line) =>
         healthy.length > 0 &&
-        healthy.every(({ n1 }) => !n1.includes(line)) &&
-        all.every(({ n1, signature }) => signature !== "hang" || n1.includes(line)),
+        all.every(({ n1, signature }) => n1.includes(line) === (signature === "hang")),
     );
 
     const hints = listHints(clusters).slice(1);
@@ -85,6 +85,35 @@ test("a hint is a line that all clusters with the defect have, and no healthy on
   const example = { n1: ["woke"], signature: undefined, isKept: false };
   fc.assert(property, { numRuns: rounds(300), examples: [[example, [{ ...example, n1: [] }]]] });
   expect(hinted).toBeGreaterThan(0);
+});
+
+test("a line that was logged after the violation is no hint", () => {
+  const dir = writeLogs({ n1: ["skipped the check", "forgot the log"] });
+  writeLogTimes(dir, [
+    {
+      node: "n1",
+      marks: [
+        [900, 1],
+        [3000, 2],
+      ],
+    },
+  ]);
+  const failures = [{ signature: "hang", title: "", text: TEXT, seenMs: 1000 }];
+
+  expect(listHints([{ dir, failures }, toCluster({})]).slice(1)).toEqual([
+    "  n1.log:1  skipped the check",
+  ]);
+});
+
+test("a line is no hint if it may as well belong to another defect", () => {
+  const failed = toCluster({ n1: ["forgot the log"] }, "hang");
+  const healthy = toCluster({});
+  const both = { ...failed, failures: [...failed.failures, ...toCluster({}, "crash").failures] };
+  const others = [toCluster({ n2: ["forgot the log"] }, "hang")];
+
+  expect(listHints([failed, both, healthy])).toContain("  n1.log:1  forgot the log");
+  expect(listHints([both, healthy])).toEqual([]);
+  expect(explainDefect("hang", [failed, healthy], { others }).text.hints).toBeUndefined();
 });
 
 test("a crash, whose story quotes its cause, gets no further lines", () => {

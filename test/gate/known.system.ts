@@ -43,6 +43,10 @@ test("a known defect fails no gate, and the terminal, JUnit and a merge show it"
   expect(exitCode, stdout).toBe(0);
   expect(stdout).toMatch(/known +lost-writes, in \d+ of \d+ trials? with a restart \(no log\)/);
   expect(stdout).toContain("not tested other lost-writes with a restart");
+  expect(stdout).toContain("too wide   The entry accepts lost-writes of any kind and of any size");
+  expect(stdout).toMatch(
+    /to narrow +known: \[{ defect: lost-writes, kinds: "lost write", maxLost: \d+, trigger: restart, note/,
+  );
   expect(readFileSync(join(dir, "j.xml"), "utf8")).toMatch(
     /known lost-writes with a restart"><skipped/,
   );
@@ -78,7 +82,9 @@ test("a new defect of the same name fails it, even with --fail-fast, and the gat
 
   expect(exitCode, stdout).toBe(1);
   expect(stdout).toMatch(/lost-writes, in \d+ of \d+ trials? without a restart/);
-  expect(stdout).toMatch(/trigger: restart, note: "no log" }, { defect: lost-writes }/);
+  expect(stdout).toMatch(
+    /trigger: restart, note: "no log" }, { defect: lost-writes, kinds: "lost write", maxLost: \d+ }/,
+  );
 });
 
 test("a pass lists all its gaps even if every cluster has shown a known defect", async () => {
@@ -100,6 +106,10 @@ test("a gate says that a known defect no longer shows", async () => {
 
 test.each([
   ["{ defect: lost-write }", "known[0].defect: expected the name of a defect"],
+  [
+    "{ defect: lost-writes, kinds: stale read }",
+    'known[0].kinds: "stale read" is no kind of lost-writes',
+  ],
   [
     "{ defect: hang, trigger: restarts }",
     "known[0].trigger: expected one of restart, competing-clients",

@@ -33,6 +33,7 @@ const failOtherwise = (signature: string, title: string, steps = ["n1 exits."]):
     {
       ...finding!,
       violation: { ...finding!.violation, checker: "survived", signature, title },
+      observations: undefined,
       text: {
         steps: steps.map((faults, i) => ({ number: i + 1, faults, texts: [] })),
         conclusion: "",
@@ -72,6 +73,7 @@ test("failures with one signature are one defect, with the story and the line of
 
   expect(joinClusters(all, all).defects[0]).toEqual({
     name: "crash-01",
+    entries: [{ defect: "crash-01" }],
     title: "a node crashed",
     count: 2,
     trials: 10 + wrong.trials,

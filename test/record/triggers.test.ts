@@ -4,12 +4,12 @@ import { difference } from "es-toolkit";
 import { expect, test } from "vitest";
 import { parse } from "yaml";
 import { draw } from "../../checker/base/random.js";
+import { suiteSchema } from "../../src/config/suite.js";
 import type { KnownDefect } from "../../src/core/traits.js";
 import { describeCount, type Failure, formatKnownList } from "../../src/diagnosis/defects.js";
 import { concludeSearch } from "../../src/gate/conclusion.js";
 import { listDetours } from "../../src/gate/go-around.js";
 import type { RunSummary } from "../../src/record/cluster.js";
-import { addTraits } from "../../src/record/known.js";
 import type { SearchRecord } from "../../src/record/records.js";
 import type { TrialRecord } from "../../src/record/trial.js";
 import { groupFailures } from "../../src/record/triggers.js";
@@ -44,6 +44,8 @@ function summarize(
     signatures: [signature],
     trials: [trials.length - 1],
     proofFaults: ["f1"],
+    traits: trials.at(-1)!.traits,
+    observations: [{ signature, kind: "stale read", traits: trials.at(-1)!.traits }],
     text: { steps: [], conclusion: `in cluster ${cluster}`, excerpt: [] },
   })) as unknown as readonly Failure[];
   const outline = {
@@ -59,11 +61,7 @@ function summarize(
     command: `like ${cluster}`,
     proven: findings[0] ? "invalid" : "valid",
   };
-  return addTraits(
-    { ...run, outline, findings, trials: trials.length } as unknown as RunSummary,
-    trials,
-    false,
-  );
+  return { ...run, outline, findings, trials: trials.length } as unknown as RunSummary;
 }
 
 /** Runs clusters of up to six walks one after the other, and avoids traits as a gate does. */
@@ -220,14 +218,14 @@ test("the list that a failed gate prints makes the same records pass, and the pa
     ),
   ]);
 
-  const { known } = parse(formatKnownList([{ defect: "hang", note: "see: #12" }], defects)) as {
-    known: KnownDefect[];
-  };
+  const { known } = suiteSchema.parse(
+    parse(formatKnownList([{ defect: "hang", note: "see: #12" }], defects)),
+  );
   const shares = [{ name: "usual", subject: "0", share: 1, effects: [] }];
   const { status, outline } = concludeSearch({ shares, untested: [], known }, records, new Map());
   expect([status, outline.title]).toEqual(["valid", "no new defect, 2 known ones"]);
   expect(outline.known![0]).toMatchObject({ defect: "hang", note: "see: #12", count: 0 });
-  expect(outline.untested[0]!.what).toContain("other wrong-answers with a restart");
+  expect(outline.untested[0]!.what).toContain("other wrong-answers (stale read) with a restart");
 });
 
 test("the story, the report and the line to reproduce a defect are those of one failure", () => {

@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { groupBy } from "es-toolkit";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
+import { locateCrash } from "../../../checker/run/crash-place.js";
 import { reportsFailure } from "../../../checker/run/error-reports.js";
 import { classifyEnd, findCause, identifyCause } from "../../../checker/run/exit-cause.js";
 import { findForm } from "../../../checker/run/log-form.js";
@@ -31,6 +32,75 @@ function explain(name: string, text = read(name)) {
 
 const identify = (name: string, text = read(name), status = "exit code 1"): string =>
   identifyCause({ log: [], cause: explain(name, text), status });
+
+const locate = (name: string, text = read(name)): string =>
+  locateCrash({ log: [], cause: explain(name, text), status: "exit code 1" });
+
+test("the place of a crash has the first frames of the program's own code", () => {
+  expect(FAILED.map((name) => `${name}: ${locate(name)}`).join("\n")).toMatchInlineSnapshot(`
+    "cpp-abort: no stack
+    cpp-asan-segv: read_entry < main
+    cpp-asan: read_entry < main
+    cpp-assert: store.cpp
+    cpp-free: no stack
+    cpp-segv: no stack
+    cpp-throw: no stack
+    cpp-tsan: vote
+    cpp-ubsan: store.cpp
+    etcd-db: backend.newBackend < backend.New
+    etcd-wal: no stack
+    go-deadlock: main.main
+    go-fatal: no stack
+    go-http: main.(*Store).apply < main.main.func2
+    go-index: main.(*Store).apply
+    go-nil: main.(*Store).follow < main.main
+    go-overflow: main.rec < main.rec
+    go-race: main.main
+    go-repanic: main.main.func2 < main.main
+    java-caused: Store.load < Store.main
+    java-logger: A.main
+    java-oom: Store.main
+    java-printed: Store.load < Store.main
+    java-thread: Store.copy < Store.lambda$main$0
+    node-assert: store.mjs
+    node-cause: store.mjs
+    node-deep: eval < eval-wrapper
+    node-fields: loadIndex < store.mjs
+    node-oom: no stack
+    node-rejection: replicate < store.mjs
+    node-string: no stack
+    node-type: apply < Timeout._onTimeout
+    node-worker: no stack
+    postgres-child: no stack
+    postgres-wal: no stack
+    python-assert: check < store.py
+    python-chained: apply < store.py
+    python-group: f
+    python-key: lookup < store.py
+    python-process: lookup
+    python-segv: store.py
+    python-task: lookup < copy
+    python-thread: lookup
+    redis-aof: no stack
+    redis-assert: debugCommand < call
+    redis-panic: debugCommand < call
+    redis-segfault: debugCommand
+    rust-full-backtrace: r::main < main
+    rust-index-backtrace: store::apply < store::main
+    rust-index: store.rs
+    rust-poison: r::main::{{closure}}
+    rust-result: no stack
+    rust-thread: store.rs
+    rust-unwrap: store.rs"
+  `);
+});
+
+test("the place of a crash stays the same when its code moves to other lines", () => {
+  for (const name of FAILED) {
+    const moved = read(name).replaceAll(/(\.\w+:|, line )(\d+)/g, "$11$2");
+    expect([name, locate(name, moved)]).toEqual([name, locate(name)]);
+  }
+});
 
 test("each real log shows the line that says why, and the top of its stack", async () => {
   const shown = FAILED.map((name) => {

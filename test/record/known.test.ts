@@ -1,0 +1,230 @@
+/**
+ * What an entry under `known` accepts. Stores with generated bugs leave histories, which the real checkers
+ * judge, and the entries are those that a failed gate prints.
+ */
+
+import { isEqual, range } from "es-toolkit";
+import * as fc from "fast-check";
+import { expect, test } from "vitest";
+import { parse } from "yaml";
+import { checkHistory } from "../../checker/check-history.js";
+import type { Json } from "../../checker/history/event.js";
+import { formatTestResult } from "../../src/cli/ci-text.js";
+import { suiteSchema } from "../../src/config/suite.js";
+import type { KnownDefect } from "../../src/core/traits.js";
+import { formatKnownList } from "../../src/diagnosis/defects.js";
+import { diagnose } from "../../src/diagnosis/violations.js";
+import { concludeSearch } from "../../src/gate/conclusion.js";
+import { decideOutcome, describeSingleAttempt } from "../../src/gate/test-result.js";
+import { type Conclusion, summarizeRun } from "../../src/record/summary.js";
+import { exit, fault, type Line, note, toHistory } from "../checker/run/complete-run.js";
+import { validRun } from "../report/sample-runs.js";
+import { recordCluster, recordTrial } from "../search/search-records.js";
+import { longTest } from "../support/long-tests.js";
+import { rounds } from "../support/rounds.js";
+
+/** What a bug does, and whether it does that after the restart of its cluster, or before. */
+type Bug = { readonly needsRestart: boolean } & (
+  | { readonly does: "old read" | "blind cas" | "refused write" | "early read" }
+  | { readonly does: "crash"; readonly place: string }
+  | { readonly does: "lose"; readonly writes: number }
+);
+
+const call = (f: string, key: string, value: Json, type = "ok", node = "n1"): readonly Line[] => [
+  { process: 0, type: "invoke", f, key, value: f === "read" ? null : value, node },
+  { process: 0, type, f, key, value, node },
+];
+
+const listLostKeys = (bug: Bug, key: string): readonly string[] =>
+  bug.does === "lose" ? range(bug.writes).map((i) => `${key}${i}`) : [];
+
+/** What the bug does to keys that begin so. Those that are not lost end with the value 2. */
+function act(bug: Bug, key: string): readonly (readonly Line[])[] {
+  const overwrite = [call("write", key, 1), call("write", key, 2)];
+  switch (bug.does) {
+    case "old read":
+      return [...overwrite, call("read", key, 1), call("read", key, 2)];
+    case "blind cas":
+      return [call("write", key, 0), call("write", key, 1), call("cas", key, [0, 2])];
+    case "refused write":
+      return [
+        call("write", key, 1),
+        call("write", key, 3, "fail"),
+        call("read", key, 3),
+        ...overwrite,
+      ];
+    case "early read":
+      return [call("read", key, 2), ...overwrite];
+    case "crash": {
+      const stack = [`    at ${bug.place} (/src/store.js:7:1)`, "    at main (/src/store.js:90:3)"];
+      return [...overwrite, exit({ log: ["TypeError: x is undefined", ...stack] })];
+    }
+    default: {
+      const keys = listLostKeys(bug, key);
+      const writes = keys.map((one) => call("write", one, 1));
+      return [...writes, ...overwrite, ...keys.map((one) => call("read", one, null))];
+    }
+  }
+}
+
+const { config } = validRun();
+
+/** A cluster that is restarted once, and in which all these bugs show. */
+function runCluster(number: number, bugs: readonly Bug[]) {
+  const keys = bugs.map((_, i) => "abc"[i]!);
+  const actAll = (isAfter: boolean) =>
+    bugs.flatMap((bug, i) => (bug.needsRestart === isAfter ? act(bug, keys[i]!) : []));
+  const state = Object.fromEntries([...keys, "z"].map((key) => [key, [2]]));
+  const nodes = ["n1", "n2"];
+  const history = toHistory(
+    note("start", { faults: ["f1"], serving: nodes, seesExits: true }),
+    ...actAll(false),
+    fault("f1", "begin"),
+    call("write", "z", 2),
+    fault("f1", "end"),
+    ...actAll(true),
+    note("final"),
+    ...nodes.map((node) => [
+      ...call("read", "z", 2, "ok", node),
+      ...call("dump", "z", state, "ok", node),
+    ]),
+    note("replicas", { nodes, expectsConvergence: true, outcome: "agreed" }),
+    note("end", { interrupted: false }),
+  );
+  const checked = checkHistory(history, { expectedChecks: ["linearizable", "durable"] });
+  const run = { dir: `${number}`, config: config!, verdict: checked.verdict, ...diagnose(checked) };
+  const summary = summarizeRun({ ...run, logs: [], interrupted: false, warnings: [] });
+  return [
+    recordTrial(number, { traits: ["restart"] }),
+    recordCluster(number, summary.proven, { summary }),
+  ];
+}
+
+function gate(known: readonly KnownDefect[], ...clusters: readonly (readonly Bug[])[]): Conclusion {
+  const shares = [{ name: "usual", subject: "0", share: 1, effects: [] }];
+  const records = clusters.flatMap((bugs, number) => runCluster(number, bugs));
+  return concludeSearch({ shares, untested: [], known }, records, new Map());
+}
+
+const readEntries = (line: string): readonly KnownDefect[] => suiteSchema.parse(parse(line)).known!;
+const formatLine = ({ outline, defects }: Conclusion): string =>
+  formatKnownList(outline.known ?? [], defects);
+
+/** One cluster is too few to find a trigger, so this adds it, as a user may. */
+const accept = (bug: Bug): readonly KnownDefect[] =>
+  readEntries(formatLine(gate([], [bug]))).map((entry) =>
+    bug.needsRestart ? { ...entry, trigger: "restart" } : entry,
+  );
+
+function print(conclusion: Conclusion): string {
+  const outcome = decideOutcome({ expected: "valid", unknown: "fail" }, conclusion);
+  const attempt = { ...conclusion, ...outcome, seed: 1, tookMs: 0 };
+  return formatTestResult(describeSingleAttempt("gate", attempt), { colour: false, columns: 100 });
+}
+
+const OLD: Bug = { does: "old read", needsRestart: false };
+const BLIND: Bug = { does: "blind cas", needsRestart: false };
+const lose = (writes: number): Bug => ({ does: "lose", writes, needsRestart: true });
+const crash = (place: string): Bug => ({ does: "crash", place, needsRestart: false });
+
+const EFFECTS: readonly Bug[] = [
+  OLD,
+  BLIND,
+  { does: "refused write", needsRestart: false },
+  { does: "early read", needsRestart: false },
+  ...["recover", "evict"].map(crash),
+  ...[2, 40].map(lose),
+];
+const anyBug = fc
+  .tuple(fc.constantFrom(...EFFECTS), fc.boolean())
+  .map(([bug, needsRestart]): Bug => ({ ...bug, needsRestart }));
+
+/** Whether a bug differs from the known one in its kind or its place, is larger, or lacks its trigger. */
+function isNew(bug: Bug, known: Bug): boolean {
+  if (known.needsRestart && !bug.needsRestart) return true;
+  if (bug.does === "lose" && known.does === "lose") return bug.writes > known.writes;
+  return !isEqual({ ...bug, needsRestart: true }, { ...known, needsRestart: true });
+}
+
+longTest(
+  "a new defect is never green, alone or on the cluster of a known one, and its line then accepts it",
+  () => {
+    let red = 0;
+    const property = fc.property(anyBug, anyBug, (old, other) => {
+      const known = accept(old);
+      expect(gate(known, [old]).status).toBe("valid");
+
+      for (const clusters of [[[other]], [[old], [other]], [[old, other]], [[other, old]]]) {
+        const conclusion = gate(known, ...clusters);
+        const hasNew = isNew(other, old);
+        expect([conclusion.status, conclusion.defects.length > 0]).toEqual([
+          hasNew ? "invalid" : "valid",
+          hasNew,
+        ]);
+        expect(gate(readEntries(formatLine(conclusion)), ...clusters).status).toBe("valid");
+        red += Number(hasNew);
+      }
+    });
+    fc.assert(property, { numRuns: rounds(400), examples: [[OLD, BLIND]] });
+    expect(red).toBeGreaterThan(0);
+  },
+);
+
+test.each([
+  [OLD, BLIND, "as stale cas", '{ defect: wrong-answers, kinds: "stale read, stale cas" }'],
+  [crash("recover"), crash("evict"), "in evict < main", 'places: "recover < main, evict < main" }'],
+  [lose(2), lose(40), "with 40 writes lost at once", "maxLost: 200, trigger: restart }"],
+  [lose(2), { ...lose(2), needsRestart: false }, "without a restart before it", "maxLost: 10 }"],
+])(
+  "a gate says how a defect differs from the known one, and prints the wider entry (%#)",
+  (old, other, how, entry) => {
+    const text = print(gate(accept(old), [other]));
+
+    expect(text).toContain(`, it has shown ${how}.`);
+    expect(text).toContain(`${entry}]\n`);
+  },
+);
+
+test("the story is that of the new failure, although its cluster has a more harmful known one of that name", () => {
+  const { defects } = gate(accept(BLIND), [OLD, BLIND]);
+
+  expect(defects.map(({ title }) => title)).toEqual(["reads returned old values"]);
+});
+
+test("a violation before the first restart does not share the trigger of a known defect", () => {
+  const findShared = (needsRestart: boolean) =>
+    gate(accept(lose(2)), [{ ...BLIND, needsRestart }]).defects[0]!.sharedTrigger;
+
+  expect([findShared(false), findShared(true)]).toEqual([undefined, "restart"]);
+});
+
+test("an entry with only a name still passes, and the gate prints the narrower one", () => {
+  const conclusion = gate([{ defect: "wrong-answers", note: "old reads" }], [OLD]);
+  const text = print(conclusion);
+
+  expect(conclusion.status).toBe("valid");
+  expect(text).toContain("too wide   The entry accepts wrong-answers of any kind, so it may hide");
+  expect(text).toContain(
+    'to narrow  known: [{ defect: wrong-answers, kinds: "stale read", note: "old reads" }]',
+  );
+  expect(print(gate(accept(OLD), [OLD]))).not.toMatch(/too wide|to narrow/);
+});
+
+test("an entry with only a name hides no violation of another name that follows its own", () => {
+  const later = { ...BLIND, needsRestart: true };
+
+  expect(gate([{ defect: "lost-writes" }], [lose(2)]).status).toBe("valid");
+  expect(gate([{ defect: "lost-writes" }], [lose(2), later]).status).toBe("invalid");
+});
+
+test.each([
+  ["defect: wrong-answers, kinds: stale raed", '"stale raed" is no kind of wrong-answers'],
+  ["defect: wrong-answers, kinds: []", "expected no empty list"],
+  ["defect: hang, kinds: no service", "hang has only one kind"],
+  ["defect: hang, places: main", "only a crash has places"],
+  ["defect: hang, maxLost: 3", "only lost-writes has this limit"],
+])("the entry { %s } is refused", (fields, problem) => {
+  const { error } = suiteSchema.safeParse(parse(`known: [{ ${fields} }]`));
+
+  expect(error?.issues[0]?.message).toContain(problem);
+});
