@@ -305,6 +305,15 @@ const suiteTest = z.strictObject({
 
 export type SuiteTestReference = Readonly<z.output<typeof suiteTest>>;
 
+/** A `KnownDefect` without its note, as files store it. */
+export const storedKnownDefect = z.object({
+  defect: text,
+  kinds: z.array(text).readonly().optional(),
+  places: z.array(text).readonly().optional(),
+  maxLost: z.int().nonnegative().optional(),
+  trigger: text.optional(),
+});
+
 export const rerunCommand = z.strictObject({
   /** The line up to its `--like`, such as `kvtest run --db store.yaml`. */
   start: command,
@@ -340,6 +349,8 @@ const runFields = {
   rerun: rerunCommand.exactOptional(),
   /** The test of a suite that this run belongs to, if any. */
   suite: suiteTest.exactOptional(),
+  /** The defects that its suite accepted. Absent if there were none. */
+  known: z.array(storedKnownDefect).readonly().exactOptional(),
 };
 
 /** The content of `config.json`. */

@@ -288,6 +288,8 @@ export function describeBaseline(baseline: Baseline): string {
 export interface ShownDefect extends Defect {
   /** Its letter in the list. */
   readonly label: string;
+  /** Whether it is called new, because its suite has known defects. */
+  readonly isNew: boolean;
   /** Its title, as the beginning of a sentence. */
   readonly heading: string;
   /** Its name, with its count if that says anything. */
@@ -296,14 +298,22 @@ export interface ShownDefect extends Defect {
   readonly measured: readonly string[];
 }
 
+interface Showing {
+  /** Default: `describeCount`. */
+  readonly describeTally?: (defect: Defect) => string;
+  /** Whether their suite has known defects, from which a reader must tell them. Default: no. */
+  readonly areNew?: boolean;
+}
+
 export const showDefects = (
   defects: readonly Defect[],
-  describeTally: (defect: Defect) => string = describeCount,
+  { describeTally = describeCount, areNew = false }: Showing = {},
 ): readonly ShownDefect[] =>
   defects.map((defect, place) => ({
     ...defect,
     label: labelDefect(place),
-    heading: capitalize(defect.title),
+    isNew: areNew,
+    heading: areNew ? `New: ${defect.title}` : capitalize(defect.title),
     tally: describeTally(defect),
     measured: [defect.novelty, defect.baseline && describeBaseline(defect.baseline)].filter(
       (sentence) => typeof sentence === "string",

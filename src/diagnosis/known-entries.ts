@@ -20,6 +20,19 @@ export const hasTrigger = (
   { traits }: Pick<Observation, "traits">,
 ): boolean => trigger === undefined || traits.includes(trigger);
 
+/** Those observations of one failure that make it new. */
+export function selectUnaccepted(
+  known: readonly KnownDefect[],
+  observations: readonly Observation[],
+): readonly Observation[] {
+  const own = observations.filter(({ isImplied }) => !isImplied);
+  const accepting = known.filter((entry) => own.some((seen) => accepts(entry, seen)));
+  const isAccepted = (seen: Observation): boolean =>
+    known.some((entry) => accepts(entry, seen)) ||
+    (seen.isImplied === true && accepting.some((entry) => hasTrigger(entry, seen)));
+  return observations.filter((seen) => !isAccepted(seen));
+}
+
 /** In what an observation goes beyond an entry with its name, whatever the trigger of that is. */
 export function listExcesses(
   { kinds, places, maxLost = Infinity }: KnownDefect,

@@ -58,6 +58,8 @@ export interface Outline {
   readonly excuses?: readonly Excuse[];
   /** The defects that the suite accepts, whether or not they have shown. Absent if it lists none. */
   readonly known?: readonly KnownResult[];
+  /** If known defects have shown: whether each refuted row of the scorecard is due to those or to new ones, by its name. */
+  readonly origins?: { readonly [name: string]: "new" | "known" | "new and known" };
   /** The situations that the database went through, or null if there were no faults. */
   readonly reached: Reached | null;
   /** The assertions of the nodes that should be reached at some time. Absent if they have reported none. */

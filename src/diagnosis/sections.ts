@@ -24,7 +24,8 @@ import { describeEffects } from "../../checker/run/tested.js";
 import { type Validity } from "../../checker/verdict.js";
 import type { NextStep } from "./advice.js";
 import { formatKnownList, type KnownResult, type ShownDefect, showDefects } from "./defects.js";
-import { describeWidth } from "./known-entries.js";
+import { capitalize } from "./format.js";
+import { accepts, describeEntry, describeWidth, selectUnaccepted } from "./known-entries.js";
 import { type Diagnosed } from "./outline.js";
 import type { Result, SweepFacts } from "./result.js";
 import { type Scorecard } from "./scorecard.js";
@@ -116,9 +117,12 @@ function listLabelled(kind: "line" | "command", label: string, said: readonly Sa
 const line = (label: string, ...said: readonly Said[]) => listLabelled("line", label, said);
 const command = (label: string, ...said: readonly Said[]) => listLabelled("command", label, said);
 
-function listShownDefects({ defects, reruns }: Result): readonly Section[] {
+function listShownDefects({ defects, reruns, outline }: Result): readonly Section[] {
   // The trials of the run that has found a defect would read like a second count of the reruns.
-  const shown = showDefects(defects, reruns && (({ name }) => name));
+  const shown = showDefects(defects, {
+    describeTally: reruns && (({ name }) => name),
+    areNew: (outline.known ?? []).length > 0,
+  });
   return shown.length === 0 ? [] : [{ kind: "defects", defects: shown }];
 }
 
@@ -131,8 +135,19 @@ const listOfSweep = (result: Result, { reasons, story }: SweepFacts): readonly S
   ...command("continue", result.command),
 ];
 
-const listAnswers = ({ outline: { scorecard }, verdict }: Result): readonly Section[] =>
-  scorecard === undefined ? [] : [{ kind: "answers", scorecard, verdict }];
+function listAnswers({
+  outline: { scorecard, origins = {} },
+  verdict,
+}: Result): readonly Section[] {
+  if (scorecard === undefined) return [];
+
+  const marked = scorecard.map((score) =>
+    score.status === "invalid" && Object.hasOwn(origins, score.name)
+      ? { ...score, answer: `${score.answer} (${origins[score.name]})` }
+      : score,
+  );
+  return [{ kind: "answers", scorecard: marked, verdict }];
+}
 
 /** What the clusters of a test have gone through together. */
 function listEvidence(result: Result, detail: Detail): readonly Section[] {
@@ -232,6 +247,7 @@ function listRemarks(result: Result, detail: Detail): readonly Section[] {
   const isLogQuoted = hasProof && violations.some(quotesLog);
   return [
     ...(reruns?.comparison ? line(reruns.comparison.state, reruns.comparison.tally) : []),
+    ...(run ? listKnownOfRun(run) : []),
     ...line("known", formatList(reruns?.accepted ?? [])),
     ...(outline.known ?? []).flatMap((known): Section[] => [
       { kind: "known", known },
@@ -243,6 +259,32 @@ function listRemarks(result: Result, detail: Detail): readonly Section[] {
     ...line("logs", ...(isLogQuoted ? [] : logged)),
     ...line("excused", ...(outline.excuses ?? []).map(describeExcuse)),
     ...line("note", ...(outline.notes ?? [])),
+  ];
+}
+
+/** Says which violations of a run its suite has accepted, and which are new. */
+function listKnownOfRun({ config, violations }: Diagnosed): readonly Section[] {
+  const known = config?.known;
+  if (known === undefined) return [];
+
+  const judged = violations.flatMap(({ violation, observed }) => {
+    if (observed === undefined) return [];
+    const { observations } = observed;
+    const isNew = selectUnaccepted(known, observations).length > 0;
+    const entry = isNew ? undefined : known.find((one) => accepts(one, observations[0]!));
+    return { title: capitalize(violation.title), entry };
+  });
+  return [
+    ...line(
+      "new",
+      ...judged.map(({ title, entry }) => !entry && `${title}. The suite does not accept that.`),
+    ),
+    ...line(
+      "known",
+      ...judged.map(
+        ({ title, entry }) => entry && `${title}. The suite accepts ${describeEntry(entry)}.`,
+      ),
+    ),
   ];
 }
 

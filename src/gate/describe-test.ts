@@ -1,5 +1,6 @@
 /** The result of a test of a suite, from its attempts. Pure. */
 
+import { formatCount } from "../../checker/base/text.js";
 import { NOT_MEASURED, type Result } from "../diagnosis/result.js";
 import { describeOutline, listExcuses, listLogged, type TestResult } from "./test-result.js";
 
@@ -8,6 +9,15 @@ const MARKS = { pass: "pass", fail: "FAIL", unknown: "UNKNOWN" } as const;
 
 const ANY_DEFECT =
   "This test passes with any defect, and stops at the first. To accept only this one and search on, list it under known in place of expected.";
+
+/** Such as `1 new defect, 2 known`. Returns null unless a violation has failed a test that has known defects. */
+export function countNewAndKnown({ outcome, attempts }: TestResult): string | null {
+  const { outline: { known = [] } = {}, verdict, defects } = attempts.at(-1)!;
+  if (outcome !== "fail" || verdict !== "invalid" || known.length === 0) return null;
+
+  const shown = known.filter(({ count }) => count > 0).length;
+  return `${formatCount(defects.length, "new defect")}, ${shown} known`;
+}
 
 /** The last attempt decides. A retry takes back neither what was logged nor what was excused before. */
 export function describeTest(test: TestResult): Result {
@@ -21,7 +31,7 @@ export function describeTest(test: TestResult): Result {
   // A suite may accept an unknown verdict as a pass. The reason is then shown, because the database has
   // not really passed.
   const isPlainPass = outcome === "pass" && !flaky && outline?.reason === "";
-  const isNew = isViolation && (outline?.known ?? []).length > 0;
+  const novelty = countNewAndKnown(test);
   const isUnmeasured = defects.some(({ baseline, rerun }) => !baseline && rerun !== null);
   const step = (outline ?? attempt).nextStep;
   const ofVerdict = step ? { step } : null;
@@ -29,7 +39,7 @@ export function describeTest(test: TestResult): Result {
     status: STATUSES[outcome],
     mark: flaky ? "FLAKY" : MARKS[outcome],
     subject: outline ? `${name} (${outline.subject})` : name,
-    title: outline ? `${describeOutline(test, outline)}${isNew ? " (new)" : ""}` : "",
+    title: outline ? `${describeOutline(test, outline)}${novelty ? ` (${novelty})` : ""}` : "",
     verdict,
     reason: isViolation || isPlainPass ? "" : outline?.reason || because,
     defects,

@@ -7,7 +7,7 @@ import { nameDefect } from "../diagnosis/defects.js";
 import { describeEntry } from "../diagnosis/known-entries.js";
 import type { Outline } from "../diagnosis/outline.js";
 import type { RunSummary } from "../record/cluster.js";
-import { countKnown } from "../record/known.js";
+import { countKnown, isKnown } from "../record/known.js";
 import type { Conclusion } from "../record/summary.js";
 import { formatKeepCommand } from "../rerun/keep-walk.js";
 import { NO_TURN } from "../search/evidence.js";
@@ -26,7 +26,7 @@ export function addKnownDefects(
   if (entries.length === 0) return conclusion;
 
   const known = countKnown(entries, runs, trials);
-  const outline = { ...conclusion.outline, known };
+  const outline = { ...conclusion.outline, known, origins: findOrigins(entries, runs) };
   if (conclusion.status !== "valid") return { ...conclusion, outline };
 
   const hidden = {
@@ -47,6 +47,27 @@ export function addKnownDefects(
     because: `Only known defects have shown: ${names}.`,
     outline: { ...outline, title, nextStep: null, untested },
   };
+}
+
+/** Says which clusters have refuted each row of the scorecard. One with both kinds of defect counts for both. */
+function findOrigins(
+  entries: readonly KnownDefect[],
+  runs: readonly RunSummary[],
+): Outline["origins"] {
+  const listRefuted = (areKnown: boolean): readonly string[] =>
+    runs
+      .filter(({ findings }) => findings.some((one) => isKnown(entries, one) === areKnown))
+      .flatMap(({ outline }) => outline.scorecard)
+      .filter(({ status }) => status === "invalid")
+      .map(({ name }) => name);
+  const ofKnown = listRefuted(true);
+  const ofNew = listRefuted(false);
+  if (ofKnown.length === 0) return undefined;
+
+  return Object.fromEntries([
+    ...ofKnown.map((name) => [name, "known"] as const),
+    ...ofNew.map((name) => [name, ofKnown.includes(name) ? "new and known" : "new"] as const),
+  ]);
 }
 
 /** Gives each known defect that has shown, and of which the suite keeps no walk, the command that keeps one. */

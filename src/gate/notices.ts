@@ -57,7 +57,7 @@ function describeDefect(defect: ShownDefect): Notice {
     `reproduce: ${command}`,
   ];
   return {
-    defect: nameDefect(name, defect.trigger?.trait),
+    defect: (defect.isNew ? "new " : "") + nameDefect(name, defect.trigger?.trait),
     title: escapeInvisible(title),
     lines: lines.map(escapeInvisible),
   };

@@ -19,7 +19,7 @@ import { renderHeader } from "../report/header.js";
 import type { PageSummary } from "../report/page-summary.js";
 import { NONE, renderExperimentTable } from "../report/runs-page.js";
 import type { ResultFacts } from "../report/test-history.js";
-import { describeTest, STATUSES } from "./describe-test.js";
+import { countNewAndKnown, describeTest, STATUSES } from "./describe-test.js";
 import { listNotices } from "./notices.js";
 import { listLanes, type PartRecords } from "./search-picture.js";
 import type { RecordedSearch } from "./suite-file.js";
@@ -182,7 +182,8 @@ async function renderOnlyTest(test: ShownTest, { tests }: FinishedSuite): Promis
   const { result, id } = test;
   const { outline, defects } = result.attempts.at(-1)!;
   const status = STATUSES[result.outcome];
-  const title = defects.length > 1 ? formatCount(defects.length, "defect") : describeResult(result);
+  const count = countNewAndKnown(result) ?? formatCount(defects.length, "defect");
+  const title = defects.length > 1 ? count : describeResult(result);
   const links = defects.map(
     (defect, place) =>
       html`<li><a href="#${id}-${place}">${labelDefect(place)}. ${capitalize(defect.title)}</a></li>`,

@@ -139,7 +139,7 @@ async function runAttempt(selected: AttemptPlan, context: TestContext): Promise<
       signal,
       failFast,
       observer,
-      known: test.known.map(({ defect }) => defect),
+      known: test.known,
     };
     const run: RunCluster = (variant, own) =>
       context.runner.run(variant, { ...common, ...own }, { mayShareWorker: isSearch(selected) });

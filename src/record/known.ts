@@ -2,7 +2,7 @@
 
 import type { KnownDefect } from "../core/traits.js";
 import { countTrials, type Failure, type KnownResult } from "../diagnosis/defects.js";
-import { accepts, hasTrigger, narrowEntry } from "../diagnosis/known-entries.js";
+import { accepts, hasTrigger, narrowEntry, selectUnaccepted } from "../diagnosis/known-entries.js";
 import type { Observation } from "../diagnosis/observations.js";
 import type { ClusterRecord, RunSummary } from "./cluster.js";
 import type { Judge } from "./weigh.js";
@@ -20,18 +20,10 @@ export const listObservations = ({
 }: Shown): readonly Observation[] => observations ?? [{ signature, kind: pattern, traits }];
 
 /** What a failure has shown, and no entry accepts. */
-export function listUnaccepted(
+export const listUnaccepted = (
   known: readonly KnownDefect[],
   failure: Shown,
-): readonly Observation[] {
-  const all = listObservations(failure);
-  const own = all.filter(({ isImplied }) => !isImplied);
-  const accepting = known.filter((entry) => own.some((seen) => accepts(entry, seen)));
-  const isAccepted = (seen: Observation): boolean =>
-    known.some((entry) => accepts(entry, seen)) ||
-    (seen.isImplied === true && accepting.some((entry) => hasTrigger(entry, seen)));
-  return all.filter((seen) => !isAccepted(seen));
-}
+): readonly Observation[] => selectUnaccepted(known, listObservations(failure));
 
 export const isKnown = (known: readonly KnownDefect[], failure: Shown): boolean =>
   known.length > 0 && listUnaccepted(known, failure).length === 0;

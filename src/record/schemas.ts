@@ -4,7 +4,7 @@
  */
 
 import * as z from "zod";
-import { rerunCommand } from "../core/test-spec.js";
+import { storedKnownDefect as known, rerunCommand } from "../core/test-spec.js";
 import { TRIAL_ENDS } from "../core/trial.js";
 import { excuseSchema, validity } from "../diagnosis/result-schemas.js";
 import type { StoryText } from "../diagnosis/story-text.js";
@@ -40,14 +40,6 @@ export const observationsSchema = z
   .min(1)
   .readonly();
 
-const known = z.object({
-  defect: z.string(),
-  kinds: texts.optional(),
-  places: texts.optional(),
-  maxLost: count.optional(),
-  trigger: z.string().optional(),
-});
-
 const outlineSchema = z.object({
   title: z.string(),
   reason: z.string(),
@@ -69,6 +61,7 @@ const outlineSchema = z.object({
     .array(z.object({ during: z.string(), waitedMs: z.number(), isServed: z.boolean() }))
     .optional(),
   blocked: z.object({ outages: count, keys: count, ms: z.number(), during: z.string() }).optional(),
+  origins: z.record(z.string(), z.enum(["new", "known", "new and known"])).optional(),
   known: z.array(known.extend({ count, trials: count, narrower: known.optional() })).optional(),
 });
 

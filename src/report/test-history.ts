@@ -111,7 +111,7 @@ function listRows(entries: readonly Entry[]): readonly CommitRow[] {
   return ordered.map((group) => {
     const seen = uniqBy(
       group.toReversed().flatMap(({ defects }) => defects),
-      ({ name }) => name,
+      ({ name, isKnown }) => `${name} ${isKnown}`,
     );
     const hasVerdict = group.some(({ status }) => status !== "unknown");
     const before = open;
@@ -121,8 +121,9 @@ function listRows(entries: readonly Entry[]): readonly CommitRow[] {
     if (hasVerdict) open = seen;
     else if (seen.length > 0) open = [...seen, ...gone];
 
-    const describe = (name: string): "still there" | "new" =>
-      has(before!, name) ? "still there" : "new";
+    // A defect that has been accepted since is still there. One that is new beside a known one is not that one.
+    const describe = ({ name, isKnown }: TestFacts["defects"][number]): "still there" | "new" =>
+      before!.some((one) => one.name === name && (isKnown || !one.isKnown)) ? "still there" : "new";
     return {
       commit: group[0]!.commit,
       results: [...new Set(group.map(({ id }) => id))],
@@ -130,7 +131,7 @@ function listRows(entries: readonly Entry[]): readonly CommitRow[] {
       defects: [
         ...seen.map((defect) => ({
           ...defect,
-          change: before === null ? ("seen" as const) : describe(defect.name),
+          change: before === null ? ("seen" as const) : describe(defect),
         })),
         ...(hasVerdict ? gone : []).map((defect) => ({
           ...defect,

@@ -159,7 +159,7 @@ export class LiveCheck implements RunChecks {
 
   /** Whether each of these signatures is accepted, or may be that of a known defect. */
   #passesOver(signatures: readonly string[]): boolean {
-    const { known = [] } = this.#options;
+    const known = (this.#options.known ?? []).map(({ defect }) => defect);
     const others = signatures.filter((one) => !this.#accepted.includes(one));
     this.hasShownKnown ||= others.some((one) => known.includes(one));
     return others.every((one) => known.includes(one));

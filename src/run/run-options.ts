@@ -6,6 +6,7 @@ import type { RemoteHost } from "../cluster/remote-host.js";
 import type { Attend } from "../core/hold.js";
 import type { Measurements, RunObserver } from "../core/observer.js";
 import type { RerunCommand, SuiteTestReference } from "../core/test-spec.js";
+import type { KnownDefect } from "../core/traits.js";
 
 export interface RunOptions {
   readonly out: string;
@@ -31,8 +32,8 @@ export interface RunOptions {
   readonly failFast?: boolean;
   /** The run ends as soon as the defect with this signature has shown, without its final phase. */
   readonly sought?: string;
-  /** The signatures that may be those of known defects. They decide no verdict, so they cut no wait short. */
-  readonly known?: readonly string[];
+  /** The defects that its suite accepts. They decide no verdict of the run, and do not end it early. */
+  readonly known?: readonly KnownDefect[];
   /** What earlier clusters of the same database have shown. Default: nothing. */
   readonly measured?: Measurements;
   /** Whether it gets a report even if it has found nothing. Default: yes. */

@@ -3,6 +3,7 @@
 import { rmSync } from "node:fs";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
+import { omit } from "es-toolkit";
 import { errorMessage } from "../../checker/base/text.js";
 import { listModelMistakes } from "../../checker/judge.js";
 import { judgeRun } from "../check/judge-run.js";
@@ -54,6 +55,7 @@ export async function run(
     command: options.command,
     rerunStore: options.rerunStore,
     suite: options.suite,
+    known: options.known?.length ? options.known.map((entry) => omit(entry, ["note"])) : undefined,
   } as const;
   const { dir, config } = createRun(options.out, header, options.id ?? formatRunId(startedAt));
   if (logging === null) return runInDirectory({ dir, config, keyPrefix }, runnable, options);

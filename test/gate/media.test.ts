@@ -87,6 +87,8 @@ const formatTerminal = (result: TestResult, isVerbose = true): string =>
 
 const listWords = (text: string): readonly string[] => [...new Set(text.match(WORD))].sort();
 
+const NOVELTY = /\d+ new defects?, \d+ known/;
+
 test("each medium has every section of a result, and calls a defect new if the others do", async () => {
   const pageDir = freshDir();
   const seen = new Set<string>();
@@ -104,10 +106,10 @@ test("each medium has every section of a result, and calls a defect new if the o
       ),
       junit: formatJunit("suite.yaml", [result], (one) => formatTerminal(one)),
     };
-    const isNew = describeTest(result).title.endsWith("(new)");
+    const isNew = NOVELTY.test(describeTest(result).title);
     for (const [name, text] of Object.entries(media)) {
       expect(listWords(text), name).toEqual(expect.arrayContaining([...words]));
-      expect(text.includes("(new)"), name).toBe(isNew);
+      expect(NOVELTY.test(text), name).toBe(isNew);
     }
   });
 

@@ -15,8 +15,14 @@ import type { KnownDefect } from "../../src/core/traits.js";
 import { formatKnownList } from "../../src/diagnosis/defects.js";
 import { diagnose } from "../../src/diagnosis/violations.js";
 import { concludeSearch } from "../../src/gate/conclusion.js";
-import { decideOutcome, describeSingleAttempt } from "../../src/gate/test-result.js";
+import { formatJunit } from "../../src/gate/junit.js";
+import {
+  decideOutcome,
+  describeSingleAttempt,
+  type TestResult,
+} from "../../src/gate/test-result.js";
 import { type Conclusion, summarizeRun } from "../../src/record/summary.js";
+import { renderReport } from "../../src/report/report.js";
 import { exit, fault, type Line, note, toHistory } from "../checker/run/complete-run.js";
 import { validRun } from "../report/sample-runs.js";
 import { recordCluster, recordTrial } from "../search/search-records.js";
@@ -70,7 +76,7 @@ function act(bug: Bug, key: string): readonly (readonly Line[])[] {
 const { config } = validRun();
 
 /** A cluster that is restarted once, and in which all these bugs show. */
-function runCluster(number: number, bugs: readonly Bug[]) {
+function recordRun(bugs: readonly Bug[]) {
   const keys = bugs.map((_, i) => "abc"[i]!);
   const actAll = (isAfter: boolean) =>
     bugs.flatMap((bug, i) => (bug.needsRestart === isAfter ? act(bug, keys[i]!) : []));
@@ -91,7 +97,11 @@ function runCluster(number: number, bugs: readonly Bug[]) {
     note("replicas", { nodes, expectsConvergence: true, outcome: "agreed" }),
     note("end", { interrupted: false }),
   );
-  const checked = checkHistory(history, { expectedChecks: ["linearizable", "durable"] });
+  return checkHistory(history, { expectedChecks: ["linearizable", "durable"] });
+}
+
+function runCluster(number: number, bugs: readonly Bug[]) {
+  const checked = recordRun(bugs);
   const run = { dir: `${number}`, config: config!, verdict: checked.verdict, ...diagnose(checked) };
   const summary = summarizeRun({ ...run, logs: [], interrupted: false, warnings: [] });
   return [
@@ -116,11 +126,13 @@ const accept = (bug: Bug): readonly KnownDefect[] =>
     bug.needsRestart ? { ...entry, trigger: "restart" } : entry,
   );
 
-function print(conclusion: Conclusion): string {
+function toResult(conclusion: Conclusion): TestResult {
   const outcome = decideOutcome({ expected: "valid", unknown: "fail" }, conclusion);
-  const attempt = { ...conclusion, ...outcome, seed: 1, tookMs: 0 };
-  return formatTestResult(describeSingleAttempt("gate", attempt), { colour: false, columns: 100 });
+  return describeSingleAttempt("gate", { ...conclusion, ...outcome, seed: 1, tookMs: 0 });
 }
+
+const print = (conclusion: Conclusion): string =>
+  formatTestResult(toResult(conclusion), { colour: false, columns: 100 });
 
 const OLD: Bug = { does: "old read", needsRestart: false };
 const BLIND: Bug = { does: "blind cas", needsRestart: false };
@@ -196,6 +208,32 @@ test("a violation before the first restart does not share the trigger of a known
     gate(accept(lose(2)), [{ ...BLIND, needsRestart }]).defects[0]!.sharedTrigger;
 
   expect([findShared(false), findShared(true)]).toEqual([undefined, "restart"]);
+});
+
+test("the heading, each count and the cases of JUnit tell a new defect from a known one", () => {
+  const conclusion = gate(accept(lose(2)), [lose(2)], [BLIND]);
+  const text = print(conclusion);
+  const junit = formatJunit("suite", [toResult(conclusion)], () => "");
+
+  expect(text).toContain("an update replaced an old value (1 new defect, 1 known)");
+  expect(text).toMatch(/linearizable no \(new and known\).*lost writes 2\s\(known\)/s);
+  expect(junit).toContain('name="gate: new wrong-answers"');
+  expect(junit).toContain('message="New: an update replaced an old value');
+  expect(junit).toContain('name="gate: known lost-writes with a restart"');
+});
+
+test("the report of a cluster says which of its violations are known", async () => {
+  const known = accept(lose(2));
+  const page = await renderReport({
+    ...recordRun([BLIND, lose(2)]),
+    config: { ...config!, known },
+    title: "",
+  });
+
+  expect(page).toContain(
+    "were lost. The suite accepts lost-writes (lost write; up to 10 at once) with a restart.",
+  );
+  expect(page).toContain("An update replaced an old value. The suite does not accept that.");
 });
 
 test("an entry with only a name still passes, and the gate prints the narrower one", () => {

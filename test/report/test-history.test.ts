@@ -39,6 +39,19 @@ const listChanges = (...results: readonly ResultFacts[]): readonly string[] =>
     .rows.map(({ defects }) => defects.map(formatChange).join(", "))
     .toReversed();
 
+test("a new defect with the name of a known one is new, and one that was accepted is still there", () => {
+  const known = { name: "a", isKnown: true };
+  const both = [{ name: "a", isKnown: false }, known];
+
+  expect(
+    listChanges(
+      result(1, "a"),
+      result(2, "", { defects: [known] }),
+      result(3, "a", { defects: both }),
+    ),
+  ).toEqual(["seen: a", "still there: a (known)", "new: a, still there: a (known)"]);
+});
+
 test("the history says which defects came and went", () => {
   expect(
     listChanges(result(1, "a"), result(2, "a b"), result(3, "b"), result(4, ""), result(5, "a")),
