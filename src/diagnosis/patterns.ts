@@ -188,11 +188,11 @@ const PATTERNS = new Map<string, Words>(
     ],
     "wrong count": ["a counter was wrong", "a read is outside of what the additions so far allow"],
     "wrong elements": [
-      "elements were lost, late, repeated or invented",
+      "elements were late, repeated or invented",
       "what comes out is not what was put in",
     ],
     "wrong messages": [
-      "messages were lost, repeated or reordered",
+      "messages were skipped, repeated or reordered",
       "consumers do not get the log that was acknowledged",
     ],
     "wrong changes": [
@@ -209,8 +209,8 @@ const PATTERNS = new Map<string, Words>(
       "two clients hold it at once, or its fencing tokens go back",
     ],
     "mishandled job": [
-      "a job was lost or had two workers",
-      "it is never completed, or is taken again within its lease",
+      "a job was mishandled",
+      "it is taken again within its lease, loses that lease, or was never enqueued",
     ],
     "causal reverse": [
       "a write was visible before its cause",

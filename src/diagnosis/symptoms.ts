@@ -45,6 +45,7 @@ import { toShownOperation } from "./format.js";
 import { listImpossibleReads } from "./impossible-reads.js";
 import { findPattern } from "./patterns.js";
 import type { RecordedFault } from "./spans.js";
+import { separateLoss } from "./workload-losses.js";
 
 /** One kind of violation, as often as it occurred. */
 export interface Symptom extends Frequency, Pick<Finding, "variant"> {
@@ -151,7 +152,11 @@ export function listSymptoms(evidence: Judged): readonly Symptom[] {
     );
   const others = refuted.filter(({ checker }) => isRequired(checker) && !isExplained(checker));
   const described = others.flatMap((check) =>
-    groupByPattern(check.checker, [describeVerdict(check, history)], history),
+    groupByPattern(
+      check.checker,
+      separateLoss(describeVerdict(check, history), check, history),
+      history,
+    ),
   );
   return [...symptoms, ...described.map((candidate) => ({ ...candidate, isRequired: true }))];
 }

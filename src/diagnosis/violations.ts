@@ -208,7 +208,17 @@ interface SymptomGroup {
 /** For each pattern, whether another symptom can follow from it. */
 const FOLLOWS: { readonly [pattern in Pattern]?: (other: Symptom) => boolean } = {
   "lost write": ({ checker }) =>
-    isAmong(checker, ["linearizable", "fresh", "converges", "isolation", "consistency"]),
+    isAmong(checker, ["linearizable", "fresh", "converges", "isolation", "consistency"]) ||
+    isAmong(checker, [
+      "set",
+      "set-full",
+      "eventual-set",
+      "queue",
+      "total-queue",
+      "jobs",
+      "log",
+      "kafka",
+    ]),
   "diverged replicas": ({ checker }) =>
     isAmong(checker, ["linearizable", "fresh", "isolation", "consistency"]),
   "stale cas": ({ checker }) => isAmong(checker, ["linearizable", "fresh", "consistency"]),

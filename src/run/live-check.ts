@@ -6,8 +6,10 @@
 import type { History } from "../../checker/history/operation.js";
 import { type JudgeOptions, judgeBeginning } from "../../checker/judge.js";
 import { finishSentence, sentenceText } from "../../checker/sentence.js";
+import { findMisses } from "../../checker/staleness/misses.js";
 import type { Time } from "../../nemesis/time.js";
 import { listProvenSignatures } from "../check/proven.js";
+import { LOST_WRITES, WRONG_ANSWERS } from "../diagnosis/signature.js";
 import { HistoryTail } from "../directory/history-tail.js";
 import type { HistoryWriter } from "../directory/history-writer.js";
 import type { RunChecks } from "./run-context.js";
@@ -36,12 +38,19 @@ const GROWTH = { inSimulations: 1.1, betweenTrials: 1.5 };
 /** The events that prove a violation by themselves. */
 const PROOFS = ["exit", "logged", "assertion"];
 
+/** Whether a write was missed and not seen again. Only a read-back tells whether it is late or lost. */
+const mayHideLoss = (history: History, signatures: readonly string[]): boolean =>
+  signatures.includes(WRONG_ANSWERS) &&
+  !signatures.includes(LOST_WRITES) &&
+  findMisses(history).some(({ fate }) => fate === "missing");
+
 export class LiveCheck implements RunChecks {
   /** The number of runs in this process, which divide `CHECK_SHARE` among themselves. */
   static #runs = 0;
 
-  hasShownSought = false;
+  needsLastReadBack = true;
   hasShownKnown = false;
+  #hasShownSought = false;
   readonly #options: LiveCheckOptions;
   readonly #tail: HistoryTail;
   readonly #refuted = new AbortController();
@@ -133,7 +142,7 @@ export class LiveCheck implements RunChecks {
   #check(growth: number, isSettled: boolean): boolean {
     const { history, judging, sought, onViolation } = this.#options;
     // The checks go on after other violations until the defect that is sought has shown.
-    const isSeeking = sought !== undefined && !this.hasShownSought;
+    const isSeeking = sought !== undefined && !this.#hasShownSought;
     const isDue = history.events > growth * this.#checkedEvents && (isSeeking || !this.#isFound);
     if (!isDue) return this.#isFound;
 
@@ -151,7 +160,8 @@ export class LiveCheck implements RunChecks {
       this.#announce(violation.because);
     }
     if (isSeeking && signatures.includes(sought)) {
-      this.hasShownSought = true;
+      this.#hasShownSought = true;
+      this.needsLastReadBack = mayHideLoss(soFar, signatures);
       this.#refuted.abort();
     }
     return this.#isFound;

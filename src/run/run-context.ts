@@ -64,8 +64,8 @@ export interface RunInput extends Omit<ResolvedTest, "loaded">, StartedDatabase 
 export interface RunChecks {
   /** Aborted once a violation has ended the trials. The verdict is then certain, so no wait is long. */
   readonly refuted: AbortSignal;
-  /** Whether the defect that a rerun looks for has shown. The last read-back is then left out. */
-  readonly hasShownSought: boolean;
+  /** False once the defect that a rerun looks for has shown, unless a read-back may still prove a loss. */
+  readonly needsLastReadBack: boolean;
   /** Whether a check has passed over a defect that may be known, and after which the cluster does not go on. */
   readonly hasShownKnown: boolean;
   /** Returns the history so far, or null if it cannot be read. */

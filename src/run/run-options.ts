@@ -30,7 +30,7 @@ export interface RunOptions {
   readonly skipsBaseline?: boolean;
   /** End the trials at the first detected violation. The final phase follows as usual. */
   readonly failFast?: boolean;
-  /** The run ends as soon as the defect with this signature has shown, without its final phase. */
+  /** The run ends as soon as the defect with this signature has shown. It reads back only if a write may be lost. */
   readonly sought?: string;
   /** The defects that its suite accepts. They decide no verdict of the run, and do not end it early. */
   readonly known?: readonly KnownDefect[];

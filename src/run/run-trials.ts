@@ -70,7 +70,7 @@ export async function runTrials(input: RunInput, measure = measureBaseline): Pro
       await runFromSource(run, input.openSource(run));
       // A hang may also begin in the last read-back.
       await restartIfStuck(run, () => restartAll(run));
-      if (!signal.aborted && !run.checks.hasShownSought) await readBackAll(run);
+      if (!signal.aborted && run.checks.needsLastReadBack) await readBackAll(run);
       await restartIfStuck(run, () => restartAll(run));
     }
     history.record("end", { interrupted: input.signal.aborted });

@@ -36,6 +36,44 @@ test.each([
   expect(/<h1>.*<\/h1>/.exec(page)?.[0]).toContain(words);
 });
 
+test.each([
+  ["set", "add 1; read nil -> []", ["lost-writes"]],
+  ["set", "add 1; read nil -> [2]", ["lost-writes", "wrong-answers"]],
+  ["set-full", "add 1; read nil -> [1]; read nil -> []", ["lost-writes"]],
+  [
+    "total-queue",
+    "enqueue 1; enqueue 2; dequeue nil -> 2; dequeue nil -> 2; dequeue nil",
+    ["lost-writes"],
+  ],
+  ["total-queue", "enqueue 1; dequeue nil -> 2; dequeue nil", ["lost-writes", "wrong-answers"]],
+  ["total-queue", "enqueue 1; dequeue nil -> 1; dequeue nil -> 2; dequeue nil", ["wrong-answers"]],
+  ["queue", "enqueue 1; enqueue 2; dequeue nil -> 2; dequeue nil", ["lost-writes"]],
+  [
+    "queue",
+    "enqueue 1; enqueue 2; dequeue nil -> 2; dequeue nil -> 1; dequeue nil",
+    ["wrong-answers"],
+  ],
+] as const)("the %s history %s has the signatures %j", (name, text, signatures) => {
+  const checked = checkHistory(inTurn(...text.split("; ")), { workload: { name } });
+
+  expect(diagnose(checked).violations.map((one) => one.signatures)).toEqual([signatures]);
+});
+
+test("a message that the last replay of its log lacks is a lost write", () => {
+  const rows = [
+    { f: "send", key: "a", value: 1, result: 0 },
+    { f: "send", key: "a", value: 2, result: 1 },
+    { f: "replay", key: null, value: ["a"], result: { a: { from: 0, messages: [[0, 1]] } } },
+  ];
+  const lines = rows.flatMap(({ result, ...op }) => [
+    JSON.stringify({ ...op, process: 0, type: "invoke" }),
+    JSON.stringify({ ...op, process: 0, type: "ok", value: result }),
+  ]);
+  const checked = checkHistory(lines.join("\n"), { workload: { name: "log" } });
+
+  expect(diagnose(checked).violations.map((one) => one.signatures)).toEqual([["lost-writes"]]);
+});
+
 test("the lost elements of several sets add up", () => {
   const loseOne = (key: string) => [
     `add 1 :key "${key}"`,

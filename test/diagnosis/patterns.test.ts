@@ -171,7 +171,7 @@ const TWINS: readonly (readonly [string, string, string, string, object?])[] = [
   ],
   ["impossible balance", "read nil -> {0 5 1 5}; read nil -> ?", "{0 11 1 -1}", "{0 10 1 0}"],
   ["wrong count", "add 1; read nil -> ?", "0", "1", named("counter")],
-  ["wrong elements", "add 1; read nil -> ?", "[]", "[1]", named("set")],
+  ["wrong elements", "add 1; read nil -> ?", "[1 2]", "[1]", named("set")],
   [
     "wrong messages",
     "send [[:send 0 1]] -> [[:send 0 [0 1]]]; poll [[:poll]] -> [[:poll {0 [[0 ?]]}]]",

@@ -23,7 +23,7 @@ export function leaveAlone(
   const { signal } = new AbortController();
   const checks: RunChecks = {
     refuted: signal,
-    hasShownSought: false,
+    needsLastReadBack: true,
     hasShownKnown: false,
     readHistory,
     hasViolation: () => false,

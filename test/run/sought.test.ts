@@ -61,6 +61,19 @@ test("a rerun of lost writes keeps them, although it leaves out the last read-ba
   expect(run.filter(({ f }) => f === "trial" || f === "final")).toHaveLength(1);
 });
 
+test("a rerun of wrong answers still calls a write that is gone lost", async () => {
+  const restart = [inject({ f: "kill", who: ["n1", "n2", "n3"] }), REVERT_ALL];
+  const { violations } = await runMirror(
+    { isInMemory: true, hasDump: false },
+    { smokeTest: false },
+    { workload: "unique-register", expect: "linearizable" },
+    [{ ...WALK, actions: [...WALK.actions, ...restart] }, WALK],
+    { sought: "wrong-answers" },
+  );
+
+  expect(violations.map(({ violation }) => violation.signature)).toEqual(["lost-writes"]);
+});
+
 test("a rerun on a correct store runs to its end", async () => {
   expect((await seek("wrong-answers", {})).status).toBe("valid");
 });
