@@ -208,7 +208,7 @@ function joinSearch(
     ...joined.outline.untested,
     ...others.map((one) => ({ ...one, what: [one.what] })),
   ];
-  const strength = verdict.status === "valid" ? describeStrength(records) : undefined;
+  const strength = verdict.status === "valid" ? describeStrength(records, known) : undefined;
   const gain = verdict.status === "valid" && scope.lacksOperators ? [GAIN_OF_OPERATORS] : [];
   const outline = { ...joined.outline, untested, strength, notes: [...notes, ...gain] };
   return { ...joined, status: verdict.status, because, outline };

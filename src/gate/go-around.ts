@@ -1,18 +1,25 @@
-/** Keeps most clusters of a gate away from the defects that it knows, so that those hide no others. Pure. */
+/** Keeps most walks of a gate away from the defects that it knows, so that those hide no others. Pure. */
 
-import { difference, intersection, uniq } from "es-toolkit";
+import { difference, intersection, sumBy, uniq } from "es-toolkit";
 import { COMPETING_CLIENTS, type KnownDefect } from "../core/traits.js";
 import { avoidTraits } from "../plan/avoid.js";
 import { listTrialRecords, type SearchRecord } from "../record/records.js";
 import { isNeeded, type JobLabel } from "../record/trial.js";
 import { groupFailures } from "../record/triggers.js";
 import { selectClusters, weighRecords } from "../record/weigh.js";
-import { chooseJob, type ShareState } from "../search/next-job.js";
+import { chooseJob, type ShareState, TRIAL_MIN_MS, USUAL_TRIAL_MS } from "../search/next-job.js";
 import type { ClusterState } from "../search/policy.js";
 import type { SubjectShare } from "../search/shares.js";
 
-/** One of so many clusters still has every trait, because other defects may need them too. */
-const CLUSTERS_PER_FULL = 6;
+/**
+ * The share of the time of the drawn walks in which they still have every trait, because other defects may
+ * need them too. It is a share of time and not of clusters, since a defect soon ends each cluster that has its
+ * trigger. Behind a known defect, no other gate will look until that is fixed.
+ */
+const FULL_SHARE = { known: 1 / 3, found: 1 / 6 };
+
+/** A cluster that has had a trigger can run no walk without it, so it may go on until this many times that share. */
+const OVERSHOOT = 1.5;
 
 /** A suspected trait is left out until so many times as many walks have lacked it as have had it. */
 const CONTROLS_PER_WALK = 2;
@@ -74,9 +81,7 @@ export function chooseJobAround(
     ...(accepted.length > 0 && { accepted }),
   });
 
-  // A simulated cluster has only the job for which it starts.
-  const isFull = ((asking ?? chosen).number + 1) % CLUSTERS_PER_FULL === 0;
-  if (avoids.length === 0 || isFull) return label(chosen);
+  if (avoids.length === 0) return label(chosen);
 
   if (isNeeded(chosen) || (chosen.purpose === "candidate" && chosen.number === 0)) {
     // A pass needs every fault, but competing clients are none.
@@ -86,13 +91,33 @@ export function chooseJobAround(
     return label(chosen, isPossible(share, spared) ? spared : []);
   }
 
+  const isTainted = avoids.some((one) => had.includes(one));
+  const due = known.some(({ trigger }) => trigger) ? FULL_SHARE.known : FULL_SHARE.found;
+  if (measureFullShare(state) < due * (isTainted ? OVERSHOOT : 1)) return label(chosen);
+
   const shares = state.shares.map((one) => (isPossible(one, avoids) ? one : { ...one, share: 0 }));
   const around = chooseJob({ ...state, shares });
   if (around === null) return label(chosen);
 
   const isDrawn = state.shares.some((share) => share.name === around.share && "own" in share);
-  const isTainted = avoids.some((one) => had.includes(one));
   return isTainted && isDrawn ? null : label(around, avoids);
+}
+
+/** The share of the time of the drawn walks that those without a detour have had. It is 0 before the first. */
+function measureFullShare({ records, running }: Pick<ShareState, "records" | "running">): number {
+  // A cluster that only waits for the store has given up its place, and searches nothing.
+  const uses = [
+    ...listTrialRecords(records).map((job) => ({
+      job,
+      ms: job.end === "waiting" ? Math.min(USUAL_TRIAL_MS, job.tookMs) : job.tookMs,
+    })),
+    ...running.map(({ job, tookMs, place }) => ({
+      job,
+      ms: place === "given up" ? USUAL_TRIAL_MS : Math.max(TRIAL_MIN_MS, tookMs),
+    })),
+  ].filter(({ job }) => !isNeeded(job) && !job.isKept);
+  const fullMs = sumBy(uses, ({ job, ms }) => (job.avoids === undefined ? ms : 0));
+  return fullMs === 0 ? 0 : fullMs / sumBy(uses, ({ ms }) => ms);
 }
 
 /** Whether the share can do without these traits. */

@@ -3,9 +3,11 @@
  * probability (1 - p)^n (Hanley and Lippman-Hand, "If nothing goes wrong, is everything all right?", 1983). Pure.
  */
 
+import { uniq } from "es-toolkit";
 import { formatCount, formatNumber } from "../../checker/base/text.js";
+import { describeTrait, type KnownDefect } from "../core/traits.js";
 import type { SearchRecord } from "../record/records.js";
-import { weighRecords } from "../record/weigh.js";
+import { type WeighedTrial, weighRecords } from "../record/weigh.js";
 
 /** A defect "could well have been missed" if at least this share of such searches would miss it. */
 export const MISS_SHARE = 0.05;
@@ -22,13 +24,14 @@ export const findMissedRarity = (walks: number): number =>
  * Short walks do not count, because they have only a step or two. Returns undefined if no walk has passed.
  * The records may be those of parts that ran side by side.
  */
-export function describeStrength(records: readonly SearchRecord[]): string | undefined {
-  const trials = weighRecords(records)
-    .trials.filter(
-      ({ worth, cluster }) => worth === "counts" && cluster?.record.whole === undefined,
-    )
-    .map(({ record }) => record)
-    .filter(({ isKept }) => !isKept);
+export function describeStrength(
+  records: readonly SearchRecord[],
+  known: readonly KnownDefect[] = [],
+): string | undefined {
+  const drawn = weighRecords(records).trials.filter(
+    ({ record, cluster }) => cluster?.record.whole === undefined && !record.isKept,
+  );
+  const trials = drawn.filter(({ worth }) => worth === "counts").map(({ record }) => record);
   const tookMs = records.reduce((ms, { endedMs = 0 }) => Math.max(ms, endedMs), 0);
   if (trials.length === 0 || tookMs === 0) return undefined;
 
@@ -40,5 +43,16 @@ export function describeStrength(records: readonly SearchRecord[]): string | und
 
   const now = formatNumber(findMissedRarity(walks));
   const then = formatNumber(findMissedRarity((walks * minutes * MINUTE_MS) / tookMs));
-  return `${formatCount(walks, "walk")} passed. A defect that shows in only 1 of ${now} walks could well have been missed; with --for ${minutes}m, only one that shows in 1 of ${then}.`;
+  const triggers = uniq(known.flatMap(({ trigger }) => trigger ?? []));
+  const overall = `${formatCount(walks, "walk")} passed. A defect that shows in only 1 of ${now} walks could well have been missed; with --for ${minutes}m, only one that shows in 1 of ${then}.`;
+  return [overall, ...triggers.map((trait) => describeWalksWith(trait, drawn))].join(" ");
+}
+
+/** Only these walks can show a further defect that needs the trigger of a known one. */
+function describeWalksWith(trait: string, trials: readonly WeighedTrial[]): string {
+  const own = trials.filter(({ record }) => !record.isShort && record.traits?.includes(trait));
+  if (own.length === 0) return `No walk had ${describeTrait(trait)}.`;
+
+  const passed = own.filter(({ worth }) => worth === "counts").length;
+  return `${formatCount(own.length, "walk")} had ${describeTrait(trait)}, and ${formatNumber(passed)} of those passed.`;
 }

@@ -9,7 +9,9 @@ import { finishSentence, sentenceText } from "../../checker/sentence.js";
 import { findMisses } from "../../checker/staleness/misses.js";
 import type { Time } from "../../nemesis/time.js";
 import { listProvenSignatures } from "../check/proven.js";
-import { LOST_WRITES, WRONG_ANSWERS } from "../diagnosis/signature.js";
+import { listEarlierTraits } from "../diagnosis/earlier-traits.js";
+import { hasTrigger } from "../diagnosis/known-entries.js";
+import { LOST_WRITES, nameSignature, WRONG_ANSWERS } from "../diagnosis/signature.js";
 import { HistoryTail } from "../directory/history-tail.js";
 import type { HistoryWriter } from "../directory/history-writer.js";
 import type { RunChecks } from "./run-context.js";
@@ -88,6 +90,18 @@ export class LiveCheck implements RunChecks {
   hasViolation(): boolean {
     this.#options.catchUp();
     return this.#isReported || this.#check(1, false);
+  }
+
+  acceptsHang(): boolean {
+    const { known = [], sought } = this.#options;
+    const entries = known.filter(
+      ({ defect }) => defect === nameSignature({ pattern: "no service" }),
+    );
+    const soFar = entries.length > 0 && sought === undefined && this.readHistory();
+    if (!soFar) return false;
+
+    const traits = listEarlierTraits(soFar, soFar.events);
+    return entries.some((entry) => hasTrigger(entry, { traits }));
   }
 
   accept(signatures: readonly string[]): void {

@@ -71,6 +71,8 @@ export interface RunChecks {
   /** Returns the history so far, or null if it cannot be read. */
   readHistory(): History | null;
   hasViolation(): boolean;
+  /** Whether the suite would accept a hang that began now. That of a rerun must be proven all the same. */
+  acceptsHang(): boolean;
   /** From now on, `hasViolation` passes over the defects with these signatures. */
   accept(signatures: readonly string[]): void;
   /** Follows a read-back between two trials. `isSettled`: whether the replicas had come to rest before it. */

@@ -32,7 +32,7 @@ export interface RunOptions {
   readonly failFast?: boolean;
   /** The run ends as soon as the defect with this signature has shown. It reads back only if a write may be lost. */
   readonly sought?: string;
-  /** The defects that its suite accepts. They decide no verdict of the run, and do not end it early. */
+  /** The defects that its suite accepts. They do not end the run early, but a known hang gets a shorter wait. */
   readonly known?: readonly KnownDefect[];
   /** What earlier clusters of the same database have shown. Default: nothing. */
   readonly measured?: Measurements;

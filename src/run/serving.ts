@@ -84,12 +84,20 @@ export async function awaitServed(
   const startMs = time.nowMs();
   let quietSinceMs = startMs;
   let isParked = false;
+  let isAccepted = false;
   let measureStarvation = (): number | undefined => undefined;
+
+  // The whole limit only tells a hang from a slow recovery. A suite that accepts the hang passes with either.
+  const limitMs = (): number =>
+    Math.min(
+      wait.timeoutMs(),
+      isAccepted && isRecovery() ? 2 * findParkingMs(findFailoverMs(run)) : Infinity,
+    );
 
   // While its search goes on, a parked cluster can wait at no cost. Only a limit of the user ends that
   // earlier. The longer time is shown from the beginning, so that the limit does not grow.
   const timeoutMs = (): number => {
-    const ownMs = wait.timeoutMs();
+    const ownMs = limitMs();
     const mayBeParked = isParked || time.nowMs() - startMs < ownMs;
     const mayGoOn = mayBeParked && isRecovery() && run.test.recoveryTimeoutMs === undefined;
     return Math.max(ownMs, mayGoOn ? (run.current.freeUntilMs ?? 0) - startMs : 0);
@@ -106,17 +114,22 @@ export async function awaitServed(
     if (why === "" || tracker.hasFailed || signal.aborted) return seen;
 
     isParked = true;
+    isAccepted =
+      suspected === "no service" &&
+      run.test.recoveryTimeoutMs === undefined &&
+      run.checks.acceptsHang();
     history.record("parked", why);
     measureStarvation = await watchStarvation(run);
     wait.onParked?.();
     observer.waiting(suspected, timeoutMs() - (time.nowMs() - startMs));
-    const flag = isRecovery() ? " (--recovery-timeout)" : "";
+    const reason = isAccepted ? " (the suite accepts a hang)" : " (--recovery-timeout)";
+    const flag = isRecovery() ? reason : "";
     const longer =
-      timeoutMs() > wait.timeoutMs()
+      timeoutMs() > limitMs()
         ? `, but the wait goes on with the test, for ${formatDuration(timeoutMs())} in all`
         : "";
     observer.note(
-      `kvtest: no fault is in effect, but ${why}. The limit is ${formatDuration(wait.timeoutMs())}${flag}${longer}.`,
+      `kvtest: no fault is in effect, but ${why}. The limit is ${formatDuration(limitMs())}${flag}${longer}.`,
     );
     return seen;
   };
@@ -132,14 +145,14 @@ export async function awaitServed(
   const isDecisive = isParked && (isRecovery() || wait.suspected !== undefined);
   if (!isDone && isOpen() && isDecisive && run.makeRoom && wasBusy(run, waitedMs, load)) {
     observer.note(
-      `kvtest: the machine was busy during that wait. So the other clusters make room, and the same cluster then gets ${formatDuration(wait.timeoutMs())} more.`,
+      `kvtest: the machine was busy during that wait. So the other clusters make room, and the same cluster then gets ${formatDuration(limitMs())} more.`,
     );
     await run.makeRoom();
     // Clusters that are parked stay, but they too may be caught in an endless loop.
     if (await isStillStarved(run)) await run.makeRoom(true);
-    observer.waiting(suspected, wait.timeoutMs());
+    observer.waiting(suspected, limitMs());
     measureStarvation = await watchStarvation(run);
-    const again = await waitFor(run, { ...wait, poll });
+    const again = await waitFor(run, { ...wait, poll, timeoutMs: limitMs });
     isDone = again.isDone;
     if (isDone) {
       const example = `the wait for ${wait.what} took ${formatDuration(waitedMs + again.waitedMs)}`;

@@ -5,7 +5,7 @@ import { describeSearch as formatProgress } from "../../src/cli/progress-text.js
 import { createGatePolicy, describeProgress, type GatePlan } from "../../src/gate/policy.js";
 import type { RunSummary } from "../../src/record/cluster.js";
 import type { SearchRecord } from "../../src/record/records.js";
-import type { JobLabel } from "../../src/record/trial.js";
+import type { JobLabel, TrialRecord } from "../../src/record/trial.js";
 import { judgeSearch } from "../../src/search/evidence.js";
 import type { SearchState } from "../../src/search/policy.js";
 import { createJob } from "../../src/search/share-jobs.js";
@@ -308,4 +308,23 @@ test("once the gate has failed, such a trial does without all triggers, unless i
 
   expect([first.share, first.avoids]).toEqual(["usual", ["restart", "competing-clients"]]);
   expect([second.share, second.avoids]).toEqual(["busy", undefined]);
+});
+
+test("walks with a known trigger keep a third of the time, although the defect ends each of their clusters", () => {
+  const policy = createGatePolicy({ ...GATE, known: [{ defect: "hang", trigger: "restart" }] });
+  const trials = GATE.shares.map(({ name, effects }, i) =>
+    recordTrial(i, { share: name, effects }),
+  );
+  const drawn: TrialRecord[] = [];
+  for (let cluster = 10; drawn.length < 90; ) {
+    const asking = describeCluster(null, { number: cluster });
+    const { label } = policy.next(describeSearch({ records: [...trials, ...drawn], asking }))!;
+    const isFull = label.avoids === undefined;
+    drawn.push(
+      recordTrial(cluster, { purpose: undefined, ...label, traits: isFull ? ["restart"] : [] }),
+    );
+    if (isFull) cluster++;
+  }
+
+  expect(drawn.filter(({ avoids }) => avoids === undefined)).toHaveLength(30);
 });

@@ -45,6 +45,20 @@ test("walks count only if they ran to their end on a cluster that passed", () =>
   expect(describeStrength([...others, recordTrial(0)])).toMatch(/^1 walk passed\./);
 });
 
+test("a pass says how many walks had the trigger of each known defect", () => {
+  const records = [
+    ...recordWalks(0, 20),
+    recordCluster(0, "valid", { endedMs: 60_000 }),
+    ...range(3).map(() => recordTrial(1, { traits: ["restart"] })),
+    recordCluster(1, "invalid"),
+  ];
+  const known = ["restart", "pause"].map((trigger) => ({ defect: "hang", trigger }));
+
+  expect(describeStrength(records, known)).toMatch(
+    /^22 walks passed\..* 3 walks had a restart, and 2 of those passed\. No walk had a pause\.$/,
+  );
+});
+
 test("short walks add nothing to the strength, and a pass that has no others says so", () => {
   const short = [recordTrial(0, { isShort: true }), recordCluster(0, "valid", { endedMs: 24_000 })];
 

@@ -24,6 +24,7 @@ export function leaveAlone(
   const checks: RunChecks = {
     refuted: signal,
     needsLastReadBack: true,
+    acceptsHang: () => false,
     hasShownKnown: false,
     readHistory,
     hasViolation: () => false,

@@ -6,6 +6,7 @@ import { expect, test } from "vitest";
 import type { Json } from "../../checker/base/json.js";
 import { describeReached } from "../../checker/run/situations.js";
 import { formatSummary } from "../../src/cli/result-text.js";
+import type { KnownDefect } from "../../src/core/traits.js";
 import type { Trial } from "../../src/core/trial.js";
 import { DefiniteError } from "../../src/database/database-client.js";
 import { findReached } from "../../src/diagnosis/outline.js";
@@ -51,6 +52,7 @@ interface Circumstances {
   /** For how long the store works. Default: `HEALTHY_S`. */
   readonly healthyS?: number;
   readonly trial?: Trial;
+  readonly known?: readonly KnownDefect[];
   readonly stall?: readonly [fromMs: number, toMs: number];
 }
 
@@ -97,6 +99,7 @@ async function testStore(fails: (moment: Moment) => boolean, given: Circumstance
       pickTrial: async (ended) => (ended ? null : { trial, leftMs: given.searchMs }),
       fields: given.fields,
       stall: given.stall,
+      known: given.known,
       signal: interruption.signal,
       system: () => ({ targets }),
       restartNodes: async () => [],
@@ -139,6 +142,21 @@ test.each<[string, (moment: Moment) => boolean, RegExp]>([
   expect(notes[0]).toMatch(/The limit is 36\ss \(--recovery-timeout\)/);
   expect(parkedAt).toBeGreaterThan(8);
   expect(parkedAt).toBeLessThan(10);
+});
+
+test.each<[string, KnownDefect, RegExp]>([
+  [
+    "is short if the suite accepts that hang",
+    { defect: "hang" },
+    /12\ss \(the suite accepts a hang\)/,
+  ],
+  ["is whole if the known one needs a restart", { defect: "hang", trigger: "restart" }, /36\ss/],
+])("the wait for a store that hangs without a fault %s", async (_, entry, limit) => {
+  const { failed, notes, endedAt } = await testStore(() => true, { known: [entry] });
+
+  expect(failed).toContain("recovered");
+  expect(notes[0]).toMatch(limit);
+  expect(endedAt < 36).toBe(entry.trigger === undefined);
 });
 
 test("if the clients follow the leader, the user still hears what each node replies", async () => {

@@ -13,6 +13,7 @@ import { requireResolved } from "../../src/config/resolve-test.js";
 import type { StartContext } from "../../src/core/database.js";
 import { completeObserver, type Measurements, type RunObserver } from "../../src/core/observer.js";
 import { nameNodes } from "../../src/core/test-spec.js";
+import type { KnownDefect } from "../../src/core/traits.js";
 import type { MakeRoom, PickTrial, Trial } from "../../src/core/trial.js";
 import { connectClients, type DefinedDatabase } from "../../src/database/create-database.js";
 import { type DatabaseClient } from "../../src/database/definition.js";
@@ -50,6 +51,7 @@ export interface Circumstances {
   readonly failFast?: boolean;
   /** The signature of the defect at which the trials end. */
   readonly sought?: string;
+  readonly known?: readonly KnownDefect[];
   readonly measured?: Measurements;
   readonly onlyMeasures?: true;
   /** A workload of the user's own. Default: the one that the options name. */
@@ -76,6 +78,7 @@ export async function runService(
     makeRoom,
     failFast,
     sought,
+    known,
     signal,
     measured,
     onlyMeasures,
@@ -190,6 +193,7 @@ export async function runService(
       out,
       failFast,
       sought,
+      known,
       measured,
       mayLackEffects: pickTrial !== undefined,
       allowUntested: false,
