@@ -147,7 +147,7 @@ export async function repeatRun(resolved: ResolvedTest, flags: RepeatFlags): Pro
 
 function describeStart({ verdict, lacking, leftMs }: RerunProgress): string {
   if (lacking === null) {
-    return `shortening the story, and measuring how often it fails, for at most ${formatRoughly(leftMs)}`;
+    return `measuring how often it fails, and shortening the story, for at most ${formatRoughly(leftMs)}`;
   }
   if (lacking.ms > SHORT_CONFIRMATION_MS && verdict.baseline?.isComplete !== true) {
     return `looking for the defect for ${formatRoughly(leftMs)}; it was measured too little for a short confirmation`;

@@ -6,6 +6,7 @@
  * the bar for the next one.
  */
 
+import { SITUATION_IDS } from "../../checker/run/situations.js";
 import { isReadBack } from "../core/trial.js";
 import type { Frequency } from "../record/fisher.js";
 import {
@@ -30,6 +31,8 @@ export interface MeasuredBaseline extends Frequency {
   readonly version: Version;
   /** The test walk. */
   readonly parts: Parts;
+  /** Whether it rests on the trials as they were found, because no test walk has as many hits yet. */
+  readonly isAsFound: boolean;
   readonly isComplete: boolean;
   /** What all hits went through, as far as it takes that to show the defect. */
   readonly needs: readonly string[];
@@ -51,8 +54,11 @@ export function findBaseline(shape: DefectShape, log: RerunLog): MeasuredBaselin
     if (!mayMeasure(version, best)) continue;
 
     // Two machines have different frequencies, so their reruns are not added up.
-    const own = measureVersion(shape, log, version);
-    if (own !== null && own.hits > (best?.hits ?? 0)) best = own;
+    const ofTestWalk = measureVersion(shape, log, { version, kind: "count" });
+    const asFound = measureVersion(shape, log, { version, kind: "found" });
+    const hitsToReplace = Math.min(ENOUGH_HITS, asFound?.hits ?? 0);
+    const own = (ofTestWalk?.hits ?? 0) >= hitsToReplace ? ofTestWalk : asFound;
+    if (own !== null && (own.isComplete || own.hits > (best?.hits ?? 0))) best = own;
   }
   return best;
 }
@@ -66,10 +72,10 @@ export const mayMeasure = (version: Version, baseline: MeasuredBaseline | null):
 function measureVersion(
   shape: DefectShape,
   log: RerunLog,
-  version: Version,
+  { version, kind }: { readonly version: Version; readonly kind: "count" | "found" },
 ): MeasuredBaseline | null {
   const own = listOwnReruns(log, version);
-  const first = own.find((rerun) => rerun.kind === "count" && shows(shape, rerun));
+  const first = own.find((rerun) => rerun.kind === kind && shows(shape, rerun));
   if (first === undefined) return null;
 
   // A rerun that another defect has cut short says nothing about this one. One that was stopped or has
@@ -85,7 +91,8 @@ function measureVersion(
     parts: first.parts,
     hits: hits.length,
     reruns: counted.length,
-    isComplete: hits.length >= ENOUGH_HITS,
+    isAsFound: kind === "found",
+    isComplete: kind === "count" && hits.length >= ENOUGH_HITS,
     needs,
     reached: counted.filter((rerun) => shows(shape, rerun) || hasReached(rerun, needs)).length,
     rerunsPerCluster: showsLate(shape, log) ? 1 : 1 + findOldest(hits),
@@ -99,6 +106,13 @@ export const findOldest = (reruns: readonly Rerun[]): number =>
 
 export const hasReached = ({ seen }: Rerun, needs: readonly string[]): boolean =>
   needs.every((need) => seen.includes(need));
+
+/** Whether the faults have taken effect that every hit has had. Without them, a rerun has not tried the story. */
+export const hasFaultsOfStory = (rerun: Rerun, { needs }: MeasuredBaseline): boolean =>
+  hasReached(
+    rerun,
+    needs.filter((need) => !SITUATION_IDS.some((id) => id === need)),
+  );
 
 /**
  * Whether the defect may show only in the final check of a cluster. Each rerun then needs a cluster of

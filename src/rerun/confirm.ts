@@ -14,7 +14,13 @@ import {
   countPassesAgainstLuck,
   RISK,
 } from "../record/fisher.js";
-import { ENOUGH_HITS, hasReached, type MeasuredBaseline, showsLate } from "./baseline.js";
+import {
+  ENOUGH_HITS,
+  hasFaultsOfStory,
+  hasReached,
+  type MeasuredBaseline,
+  showsLate,
+} from "./baseline.js";
 import {
   type DefectShape,
   isSameParts,
@@ -105,7 +111,11 @@ export function reviewConfirmation(
 
   const countDoubts = (variant: Variant): number => select(variant, "doubtful").length;
   const requirements = listRequirements(shape, baseline, countDoubts).map((requirement) => {
-    const lack = requirement.needed - select(requirement, "passed").length;
+    // The walk of a power failure has a story of its own.
+    const counted = select(requirement, "passed").filter(
+      (rerun) => requirement.kind === "power" || hasFaultsOfStory(rerun, baseline),
+    );
+    const lack = requirement.needed - counted.length;
     const missing = Math.max(0, lack, requirement.kind === "count" ? lackOfReached : 0);
     return { ...requirement, missing };
   });

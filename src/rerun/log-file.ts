@@ -75,7 +75,9 @@ export function openRerunFile(options: RerunFileOptions): RerunFile {
   const now = identifyVersion(target.resolved, options);
   const open = findOpenVersion(target.shape, read, now);
   const earlier = open === null ? { ...read, versions: [...read.versions, now] } : read;
-  const plan = { target, earlier, version: open ?? now, searchId, forMs, repeats };
+  // The code cannot change during a gate, whose few reruns are to give a short story above all.
+  const countsFirst = repeats === undefined;
+  const plan = { target, earlier, version: open ?? now, searchId, forMs, repeats, countsFirst };
 
   const saved = new Map<string, string>();
   let unsavedVersion = open === null ? `${JSON.stringify({ format: FORMAT, version: now })}\n` : "";

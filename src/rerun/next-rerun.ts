@@ -3,6 +3,7 @@
  *
  * The reruns of the code that has the defect go through three stages. They *shrink* the trials to the
  * fewest parts that show it, *compare* those that have shown it, and *count* how often the winner does.
+ * Those of `--like` first count the trials as they were *found*, so that even a minute leaves a baseline.
  * The reruns of any later version try to confirm a fix.
  */
 
@@ -24,6 +25,7 @@ import {
 } from "./confirm.js";
 import {
   type DefectShape,
+  hasSameCode,
   isSameParts,
   isSameVariant,
   listOwnReruns,
@@ -42,6 +44,8 @@ export interface DefectState {
   readonly log: RerunLog;
   /** The version that is being tested. The log has it. */
   readonly version: Version;
+  /** Whether the trials are counted as they were found, before any is shortened. Default: no. */
+  readonly countsFirst?: boolean;
 }
 
 /** What the clusters are doing. */
@@ -85,7 +89,9 @@ export function judgeReruns(state: DefectState): RerunVerdict {
     baseline !== null && isConfirming(state, baseline)
       ? reviewConfirmation(shape, log, { version, baseline })
       : null;
-  const stage = own.some(({ kind }) => kind !== "shrink") ? "measuring" : "shrinking";
+  const has = (wanted: RerunKind): boolean => own.some(({ kind }) => kind === wanted);
+  const isShrinking = (has("shrink") || !state.countsFirst) && !has("compare") && !has("count");
+  const stage = isShrinking ? "shrinking" : "measuring";
   return {
     status: toValidity({
       isViolated: own.some(({ result }) => result === "failed"),
@@ -124,10 +130,11 @@ export function chooseRerun(state: DefectState, activity: Activity): Variant | n
   const { made } = activity;
 
   const baseline = findBaseline(shape, log);
+  const isOfTestWalk = baseline?.version.id === version.id && !baseline.isAsFound;
   const wanted =
     baseline !== null && isConfirming(state, baseline)
       ? listForConfirmation(state, baseline, activity)
-      : listForBaseline(state, baseline?.version.id === version.id ? baseline : null, activity);
+      : listForBaseline(state, isOfTestWalk ? baseline : null, activity);
 
   // A rerun that is counted must not be blamed for what another walk has left behind.
   const fits = (variant: Variant): boolean =>
@@ -171,7 +178,7 @@ function listForConfirmation(
     .map(({ variant }) => variant);
 }
 
-/** @param own the baseline, if this version has it */
+/** @param own the baseline, if this version has it and has chosen its test walk */
 function listForBaseline(
   state: DefectState,
   own: MeasuredBaseline | null,
@@ -187,7 +194,9 @@ function listForBaseline(
 
   const begun = [...reruns.filter(({ result }) => result !== "stopped"), ...running];
   const wanted: readonly Variant[] =
-    own === null ? listForTestWalk(state, begun, activity) : [{ kind: "count", parts: own.parts }];
+    own === null
+      ? (listAsFound(state, begun, activity) ?? listForTestWalk(state, begun, activity))
+      : [{ kind: "count", parts: own.parts }];
 
   // Each other variant of a confirmation runs once, so that its time is known.
   const untimed = (own === null ? [] : listRequirements(shape, own))
@@ -196,6 +205,39 @@ function listForBaseline(
   const hasEnoughHits = (variant: Variant): boolean =>
     variant.kind === "count" && (own?.hits ?? 0) + countAlike(suspects, variant) >= ENOUGH_HITS;
   return [...untimed, ...wanted.filter((variant) => !hasEnoughHits(variant))];
+}
+
+/** The trials are counted as they were found until they have failed so often, or have run so often. */
+const AS_FOUND = { hits: 3, reruns: 12 };
+
+/**
+ * The reruns of the trials as they were found. Returns null once shorter ones may be tried, which is only on
+ * the code that has shown the defect first. Other code may have a fix, and a short story would pass on it anyway.
+ */
+function listAsFound(
+  { shape, log, version, countsFirst }: DefectState,
+  begun: readonly Variant[],
+  { suspects }: Activity,
+): readonly Variant[] | null {
+  if (!countsFirst) return null;
+
+  const hits = listOwnReruns(log, version).filter((rerun) => shows(shape, rerun));
+  const ofFound = [...hits, ...suspects].filter(({ kind }) => kind === "found");
+  const { parts } = ofFound[0] ?? {};
+  const isCounted =
+    (parts !== undefined && countAlike(ofFound, { kind: "found", parts }) >= AS_FOUND.hits) ||
+    begun.filter(({ kind }) => kind === "found").length >= AS_FOUND.reruns;
+
+  const firstHit = log.reruns.find((rerun) => shows(shape, rerun));
+  const original = log.versions.find(({ id }) => id === firstHit?.version);
+  if (isCounted && original !== undefined && hasSameCode(original, version)) return null;
+  if (parts !== undefined) return [{ kind: isCounted && original ? "count" : "found", parts }];
+
+  // The defect may need the earlier trials of its cluster too. Those take longer, and get fewer reruns.
+  const candidates = [shape.found, shape.likely.at(-1)!].map(
+    (some): Variant => ({ kind: "found", parts: some }),
+  );
+  return [minBy(candidates, (one) => (countAlike(begun, one) + 1) * (one.parts.length + 1))!];
 }
 
 /** The reruns that a cluster makes before anything is known about older ones. */

@@ -36,6 +36,8 @@ export interface RerunPlan {
   readonly searchId: string;
   /** In a gate, which may rerun several failures with one signature: as in `JobLabel`. */
   readonly repeats?: string;
+  /** As in `DefectState`. */
+  readonly countsFirst?: boolean;
   /** The reruns end when the search has run for so long. */
   readonly forMs: number;
 }
@@ -95,11 +97,11 @@ export function describeDefect(
   records: readonly SearchRecord[],
   clusters: readonly ClusterState[],
 ): DefectState {
-  const { target, earlier, version } = plan;
+  const { target, earlier, version, countsFirst } = plan;
   const own = listReruns(plan, records, clusters);
   const ids = new Set(own.map(({ id }) => id));
   const reruns = [...earlier.reruns.filter(({ id }) => !ids.has(id)), ...own];
-  return { shape: target.shape, log: { versions: earlier.versions, reruns }, version };
+  return { shape: target.shape, log: { versions: earlier.versions, reruns }, version, countsFirst };
 }
 
 const isOwnRerun = <Label extends JobLabel>(

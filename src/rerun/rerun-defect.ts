@@ -45,6 +45,7 @@ import { findTimeLeft } from "../search/policy.js";
 import { runSearch } from "../search/search.js";
 import { limitJobs, withRunner } from "../search/workers.js";
 import { acceptKnownInReruns } from "./accept-known.js";
+import { hasFaultsOfStory } from "./baseline.js";
 import { describeMeasured, estimateRest } from "./confirm.js";
 import { openRerunFile } from "./log-file.js";
 import { type DefectState, judgeReruns, type RerunVerdict } from "./next-rerun.js";
@@ -280,9 +281,11 @@ function describeProgress(state: DefectState): Omit<RerunProgress, "leftMs"> {
 
   const ended = listOwnReruns(log, version).filter(({ result }) => result !== "stopped");
   const failed = ended.filter((rerun) => shows(shape, rerun)).length;
-  const passed = ended.filter(
-    (rerun) => !shows(shape, rerun) && isReadBack(rerun.end) && rerun.result !== "unknown",
-  ).length;
+  const hasTriedStory = (rerun: Rerun): boolean =>
+    baseline === null || rerun.kind === "power" || hasFaultsOfStory(rerun, baseline);
+  const passed = ended
+    .filter((rerun) => !shows(shape, rerun) && isReadBack(rerun.end) && rerun.result !== "unknown")
+    .filter(hasTriedStory).length;
   const tally = { failed, passed, counted: failed + passed, all: ended.length };
 
   const lacking =

@@ -24,9 +24,9 @@ export type Parts = readonly number[];
  *
  * - shrink: it looks for fewer parts that show the defect.
  * - compare: it helps to choose the *test walk* among those that have shown it.
- * - count: it repeats the test walk. Only these give the baseline.
+ * - count: it repeats the test walk. These give the baseline.
  * - slow: it repeats the test walk, but waits for every takeover and every answer.
- * - found: it repeats the trial as it was first found.
+ * - found: it repeats the trial as it was first found. These give a baseline until the test walk has one.
  * - power: it is a walk of the gate that holds the syncs until the power fails.
  */
 const KINDS = ["shrink", "compare", "count", "slow", "found", "power"] as const;

@@ -125,6 +125,14 @@ test("enough of the passes must have gone through all that the defect needs", ()
   expect(judgeReached(0).confirmation!.obstacle).toEqual({ kind: "unreached", need: "failover" });
 });
 
+test("a rerun in which a fault of the story had no effect is no pass", () => {
+  const seen = ["kill", "failover"];
+  const earlier = MEASURED.map((rerun) => ({ ...rerun, seen }));
+  const reruns = [...repeat(NEEDED - 1, NEW, { seen }), ...repeat(1, NEW, { seen: ["failover"] })];
+
+  expect(countMissing(reruns, { earlier })).toBe(1);
+});
+
 test("a baseline counts as reached its hits, and the passes that went through what those did", () => {
   const earlier = [...repeat(6, OLD, HIT), ...repeat(2, OLD), ...repeat(4, OLD, { seen: [] })];
   expect(judge([], { earlier }).baseline).toMatchObject({ reruns: 12, reached: 8 });

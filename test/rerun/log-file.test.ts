@@ -38,7 +38,7 @@ test("a rerun is saved when it ends, and again if its cluster then fails its fin
   const file = open(dir);
   const trial = pass(file);
   file.save([trial], []);
-  expect(open(dir).plan.earlier.reruns).toMatchObject([{ result: "passed", parts: [1] }]);
+  expect(open(dir).plan.earlier.reruns).toMatchObject([{ result: "passed", parts: [0, 1] }]);
 
   const cluster = {
     kind: "cluster",
@@ -71,7 +71,7 @@ test("half a line, and a rerun with steps that the walk does not have, are left 
   const path = join(dir, LOST, "reruns.jsonl");
   const line = readFileSync(path, "utf8").trim().split("\n").at(-1)!;
   const forged = ["[2]", "[1,0]"].map((parts) =>
-    line.replace("[1]", parts).replace('"id":"', `"id":"${parts}`),
+    line.replace("[0,1]", parts).replace('"id":"', `"id":"${parts}`),
   );
   appendFileSync(path, [...forged, line.slice(0, 40)].join("\n"));
 

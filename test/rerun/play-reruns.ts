@@ -73,6 +73,8 @@ export interface Command {
   /** A rerun takes 1 s on average. Default: enough. */
   readonly forMs?: number;
   readonly clusters?: number;
+  /** Default: it shortens the story at once, as a gate does. */
+  readonly countsFirst?: boolean;
 }
 
 export interface Played extends RerunVerdict {
@@ -118,7 +120,14 @@ export class DefectFolder {
 
     // No job is drawn, so the target needs no test but its seed.
     const target = { shape, resolved: { test: { seed: 0 } } as ResolvedTest } as RerunTarget;
-    const plan = { target, earlier, version: open ?? now, searchId, forMs };
+    const plan = {
+      target,
+      earlier,
+      version: open ?? now,
+      searchId,
+      forMs,
+      countsFirst: command.countsFirst,
+    };
     const policy = createRerunPolicy(plan);
     const records = this.#search(policy, store, { forMs, places: clusters });
 

@@ -76,9 +76,10 @@ function playUser(seed: number): readonly Try[] {
 
   // The user stops the measurement at some time, but not before it has three hits.
   const forMs = pickOne([20_000, 60_000], pick("time")) / clusters;
-  let measured = folder.like(toStore(bugs), { clusters, forMs });
+  const measuring = { clusters, forMs, countsFirst: pick("is no gate") < 0.5 };
+  let measured = folder.like(toStore(bugs), measuring);
   while ((measured.baseline?.hits ?? 0) < 3) {
-    measured = folder.like(toStore(bugs), { clusters, forMs });
+    measured = folder.like(toStore(bugs), measuring);
   }
 
   const shams = Object.keys(CHANGES).slice(0, -1) as Change[];

@@ -389,3 +389,33 @@ test("the variables that keep the reruns of the same code from going on are name
   expect(list({ ...createVersion("b", "fixed", "2"), variables })).toBeNull();
   expect(list({ ...earlier, id: "b" })).toBeNull();
 });
+
+const LIKE = { countsFirst: true };
+const losesInLastStep: Store = ({ parts }) => (parts.includes(9) ? { signatures: [LOST] } : {});
+
+test("the first few reruns leave a baseline, with which a fix is confirmed", () => {
+  const folder = new DefectFolder(shapeWalk(10));
+  const { baseline } = folder.like(losesInLastStep, { ...LIKE, forMs: 3200 });
+
+  expect(baseline).toMatchObject({ isAsFound: true, parts: { length: 10 } });
+  expect(folder.like(CORRECT, { ...LIKE, ...NEW }).isConfirmed).toBe(true);
+});
+
+test("after three hits as it was found, the story is shortened and gets the baseline", () => {
+  const { reruns, baseline } = new DefectFolder(shapeWalk(10)).like(losesInLastStep, LIKE);
+
+  expect(reruns.slice(0, 4).map(({ kind }) => kind)).toEqual(["found", "found", "found", "shrink"]);
+  expect(baseline).toMatchObject({ isAsFound: false, isComplete: true, parts: [9] });
+});
+
+test.each([
+  ["has a fix", CORRECT],
+  ["still has the defect", losesInLastStep],
+])("nothing is shortened on changed code that %s", (_, store) => {
+  const folder = new DefectFolder(shapeWalk(10));
+  expect(folder.like(losesInLastStep, { forMs: 1500 }).baseline).toBeNull();
+  const { reruns, isConfirmed } = folder.like(store, { ...LIKE, ...NEW, forMs: 60_000 });
+
+  expect([...new Set(reruns.map(({ parts }) => parts.length))]).toEqual([10]);
+  expect(isConfirmed).toBe(false);
+});
