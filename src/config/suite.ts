@@ -129,7 +129,10 @@ const testFields = {
 };
 
 /** One test of a suite. */
-export interface TestDefinition extends Omit<Parsed<typeof testFields>, "run" | "expect"> {
+export interface TestDefinition
+  extends Omit<Parsed<typeof testFields>, "run" | "expect" | "known"> {
+  /** The defects that do not fail this test, besides those of the suite. */
+  readonly known?: readonly KnownDefect[];
   /** These options override those of the suite. */
   readonly run?: SuiteOptions;
   /**
@@ -155,7 +158,9 @@ export const suiteSchema = z.strictObject(suiteFields);
 
 /** The default export of a `kvtest.config.ts`, or the content of a `kvtest.config.yaml`. */
 export interface SuiteDefinition
-  extends Omit<Parsed<typeof suiteFields>, "run" | "expect" | "tests"> {
+  extends Omit<Parsed<typeof suiteFields>, "run" | "expect" | "known" | "tests"> {
+  /** The defects that fail no test. A failed test prints this list. */
+  readonly known?: readonly KnownDefect[];
   /**
    * What `database` of a test takes, or a whole test, whose options those of the suite override.
    * Default: the reference store.

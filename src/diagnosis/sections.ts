@@ -28,7 +28,7 @@ import { capitalize } from "./format.js";
 import { accepts, describeEntry, describeWidth, selectUnaccepted } from "./known-entries.js";
 import { type Diagnosed } from "./outline.js";
 import type { Result, SweepFacts } from "./result.js";
-import { type Scorecard } from "./scorecard.js";
+import { type Score, type Scorecard } from "./scorecard.js";
 import type { TrialTable } from "./trial-table.js";
 import type { IllustratedViolation, Violation } from "./violations.js";
 
@@ -141,8 +141,11 @@ function listAnswers({
 }: Result): readonly Section[] {
   if (scorecard === undefined) return [];
 
+  // In a pass, the detail of an expectation says that already.
+  const isPlain = ({ status, isExpected }: Score): boolean =>
+    status !== "invalid" || (verdict === "valid" && isExpected);
   const marked = scorecard.map((score) =>
-    score.status === "invalid" && Object.hasOwn(origins, score.name)
+    !isPlain(score) && Object.hasOwn(origins, score.name)
       ? { ...score, answer: `${score.answer} (${origins[score.name]})` }
       : score,
   );
