@@ -10,7 +10,7 @@ test.each([
   ["every other write before a restart", "xoxoxox|o", 4],
   ["all writes, one of which (w) was overwritten", "xw|xx|o", 3],
 ])("a store that loses %s (%s) has lost %i at once", (_, picture, count) => {
-  const marks = [...picture];
+  const marks = picture.split("");
   const nameKey = (i: number): string => `k${marks[i] === "w" ? marks.length - 1 : i}`;
   const { history } = recordRun(
     marks.map((mark, i) => (mark === "|" ? begin(`kill ${i}`, {}) : write("n1", nameKey(i), i))),

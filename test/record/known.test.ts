@@ -65,11 +65,13 @@ function act(bug: Bug, key: string): readonly (readonly Line[])[] {
       const stack = [`    at ${bug.place} (/src/store.js:7:1)`, "    at main (/src/store.js:90:3)"];
       return [...overwrite, exit({ log: ["TypeError: x is undefined", ...stack] })];
     }
-    default: {
+    case "lose": {
       const keys = listLostKeys(bug, key);
       const writes = keys.map((one) => call("write", one, 1));
       return [...writes, ...overwrite, ...keys.map((one) => call("read", one, null))];
     }
+    default:
+      return bug satisfies never;
   }
 }
 
