@@ -188,11 +188,11 @@ const PATTERNS = new Map<string, Words>(
     ],
     "wrong count": ["a counter was wrong", "a read is outside of what the additions so far allow"],
     "wrong elements": [
-      "elements were lost, late, repeated or invented",
+      "elements were late, repeated or invented",
       "what comes out is not what was put in",
     ],
     "wrong messages": [
-      "messages were lost, repeated or reordered",
+      "messages were skipped, repeated or reordered",
       "consumers do not get the log that was acknowledged",
     ],
     "wrong changes": [
@@ -209,8 +209,8 @@ const PATTERNS = new Map<string, Words>(
       "two clients hold it at once, or its fencing tokens go back",
     ],
     "mishandled job": [
-      "a job was lost or had two workers",
-      "it is never completed, or is taken again within its lease",
+      "a job was mishandled",
+      "it is taken again within its lease, loses that lease, or was never enqueued",
     ],
     "causal reverse": [
       "a write was visible before its cause",
@@ -283,6 +283,25 @@ export function explainPattern(pattern: string): {
 }
 
 export const PATTERN_NAMES = [...PATTERNS.keys()];
+
+/** The patterns whose names explain themselves, besides those of limits and of the user's checks. */
+const PLAIN_PATTERNS: readonly Pattern[] = [
+  "value never added",
+  "taken before it was added",
+  "taken twice",
+  "overtaken in the queue",
+  ...CONSISTENCY_NAMES.map((name) => `not ${name}` as const),
+];
+
+/** Returns null unless a checker can find a pattern with this name. */
+export function readPattern(name: string): Pattern | null {
+  const isPattern =
+    PATTERNS.has(name) ||
+    PLAIN_PATTERNS.some((one) => one === name) ||
+    /^the check ".*" failed$/.test(name);
+  // The name has just been compared with all that the type allows.
+  return isPattern ? (name as Pattern) : null;
+}
 
 /**
  * Ranks a pattern by its harm. The most harmful pattern has rank 0, and unknown patterns come last.

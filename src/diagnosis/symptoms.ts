@@ -42,8 +42,10 @@ import { completionOf } from "../../checker/workload/evidence.js";
 import { WORKLOAD_CHECKERS } from "../../checker/workload/workload.js";
 import type { Recording } from "./causes.js";
 import { toShownOperation } from "./format.js";
+import { listImpossibleReads } from "./impossible-reads.js";
 import { findPattern } from "./patterns.js";
 import type { RecordedFault } from "./spans.js";
+import { separateLoss } from "./workload-losses.js";
 
 /** One kind of violation, as often as it occurred. */
 export interface Symptom extends Frequency, Pick<Finding, "variant"> {
@@ -129,6 +131,14 @@ export function listSymptoms(evidence: Judged): readonly Symptom[] {
     candidates.push(...groupByPattern(checker, own, history));
   }
 
+  // The checker explains only its first few keys, which one frequent defect may all have taken.
+  if (isOfRegisters && isRequired("linearizable") && history.run !== undefined) {
+    const unlisted = listImpossibleReads(history).filter(
+      ({ pattern }) => !candidates.some((one) => one.pattern === pattern),
+    );
+    candidates.push(...groupByPattern("linearizable", unlisted, history));
+  }
+
   const symptoms = candidates.flatMap((candidate) =>
     separateUnproven({ ...candidate, isRequired: isRequired(candidate.checker) }, verdict),
   );
@@ -142,7 +152,11 @@ export function listSymptoms(evidence: Judged): readonly Symptom[] {
     );
   const others = refuted.filter(({ checker }) => isRequired(checker) && !isExplained(checker));
   const described = others.flatMap((check) =>
-    groupByPattern(check.checker, [describeVerdict(check, history)], history),
+    groupByPattern(
+      check.checker,
+      separateLoss(describeVerdict(check, history), check, history),
+      history,
+    ),
   );
   return [...symptoms, ...described.map((candidate) => ({ ...candidate, isRequired: true }))];
 }

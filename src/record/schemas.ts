@@ -4,7 +4,7 @@
  */
 
 import * as z from "zod";
-import { rerunCommand } from "../core/test-spec.js";
+import { storedKnownDefect as known, rerunCommand } from "../core/test-spec.js";
 import { TRIAL_ENDS } from "../core/trial.js";
 import { excuseSchema, validity } from "../diagnosis/result-schemas.js";
 import type { StoryText } from "../diagnosis/story-text.js";
@@ -26,7 +26,19 @@ export const storyTextSchema: z.ZodType<StoryText> = z.object({
     .optional(),
 });
 
-const known = z.object({ defect: z.string(), trigger: z.string().optional() });
+export const observationsSchema = z
+  .array(
+    z.object({
+      signature: z.string(),
+      kind: z.string(),
+      place: z.string().optional(),
+      lost: count.optional(),
+      traits: texts,
+      isImplied: z.boolean().optional(),
+    }),
+  )
+  .min(1)
+  .readonly();
 
 const outlineSchema = z.object({
   title: z.string(),
@@ -49,7 +61,8 @@ const outlineSchema = z.object({
     .array(z.object({ during: z.string(), waitedMs: z.number(), isServed: z.boolean() }))
     .optional(),
   blocked: z.object({ outages: count, keys: count, ms: z.number(), during: z.string() }).optional(),
-  known: z.array(known.extend({ count, trials: count })).optional(),
+  origins: z.record(z.string(), z.enum(["new", "known", "new and known"])).optional(),
+  known: z.array(known.extend({ count, trials: count, narrower: known.optional() })).optional(),
 });
 
 const violationSchema = z.object({ signature: z.string(), title: z.string() });
@@ -79,6 +92,8 @@ const summary = z.object({
       signatures: texts,
       text: storyTextSchema,
       traits: texts.optional(),
+      observations: observationsSchema.optional(),
+      seenMs: z.number().optional(),
     }),
   ),
   trials: count,
@@ -120,6 +135,8 @@ const attempt = z.object({
       title: z.string(),
       story: texts,
       text: storyTextSchema,
+      novelty: z.string().optional(),
+      entries: z.array(known).optional(),
       rerun: z.object(rerunCommand.omit({ start: true }).shape).nullish(),
     }),
   ),

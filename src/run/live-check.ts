@@ -6,8 +6,12 @@
 import type { History } from "../../checker/history/operation.js";
 import { type JudgeOptions, judgeBeginning } from "../../checker/judge.js";
 import { finishSentence, sentenceText } from "../../checker/sentence.js";
+import { findMisses } from "../../checker/staleness/misses.js";
 import type { Time } from "../../nemesis/time.js";
 import { listProvenSignatures } from "../check/proven.js";
+import { listEarlierTraits } from "../diagnosis/earlier-traits.js";
+import { hasTrigger } from "../diagnosis/known-entries.js";
+import { LOST_WRITES, nameSignature, WRONG_ANSWERS } from "../diagnosis/signature.js";
 import { HistoryTail } from "../directory/history-tail.js";
 import type { HistoryWriter } from "../directory/history-writer.js";
 import type { RunChecks } from "./run-context.js";
@@ -36,12 +40,19 @@ const GROWTH = { inSimulations: 1.1, betweenTrials: 1.5 };
 /** The events that prove a violation by themselves. */
 const PROOFS = ["exit", "logged", "assertion"];
 
+/** Whether a write was missed and not seen again. Only a read-back tells whether it is late or lost. */
+const mayHideLoss = (history: History, signatures: readonly string[]): boolean =>
+  signatures.includes(WRONG_ANSWERS) &&
+  !signatures.includes(LOST_WRITES) &&
+  findMisses(history).some(({ fate }) => fate === "missing");
+
 export class LiveCheck implements RunChecks {
   /** The number of runs in this process, which divide `CHECK_SHARE` among themselves. */
   static #runs = 0;
 
-  hasShownSought = false;
+  needsLastReadBack = true;
   hasShownKnown = false;
+  #hasShownSought = false;
   readonly #options: LiveCheckOptions;
   readonly #tail: HistoryTail;
   readonly #refuted = new AbortController();
@@ -79,6 +90,18 @@ export class LiveCheck implements RunChecks {
   hasViolation(): boolean {
     this.#options.catchUp();
     return this.#isReported || this.#check(1, false);
+  }
+
+  acceptsHang(): boolean {
+    const { known = [], sought } = this.#options;
+    const entries = known.filter(
+      ({ defect }) => defect === nameSignature({ pattern: "no service" }),
+    );
+    const soFar = entries.length > 0 && sought === undefined && this.readHistory();
+    if (!soFar) return false;
+
+    const traits = listEarlierTraits(soFar, soFar.events);
+    return entries.some((entry) => hasTrigger(entry, { traits }));
   }
 
   accept(signatures: readonly string[]): void {
@@ -133,7 +156,7 @@ export class LiveCheck implements RunChecks {
   #check(growth: number, isSettled: boolean): boolean {
     const { history, judging, sought, onViolation } = this.#options;
     // The checks go on after other violations until the defect that is sought has shown.
-    const isSeeking = sought !== undefined && !this.hasShownSought;
+    const isSeeking = sought !== undefined && !this.#hasShownSought;
     const isDue = history.events > growth * this.#checkedEvents && (isSeeking || !this.#isFound);
     if (!isDue) return this.#isFound;
 
@@ -151,7 +174,8 @@ export class LiveCheck implements RunChecks {
       this.#announce(violation.because);
     }
     if (isSeeking && signatures.includes(sought)) {
-      this.hasShownSought = true;
+      this.#hasShownSought = true;
+      this.needsLastReadBack = mayHideLoss(soFar, signatures);
       this.#refuted.abort();
     }
     return this.#isFound;
@@ -159,7 +183,7 @@ export class LiveCheck implements RunChecks {
 
   /** Whether each of these signatures is accepted, or may be that of a known defect. */
   #passesOver(signatures: readonly string[]): boolean {
-    const { known = [] } = this.#options;
+    const known = (this.#options.known ?? []).map(({ defect }) => defect);
     const others = signatures.filter((one) => !this.#accepted.includes(one));
     this.hasShownKnown ||= others.some((one) => known.includes(one));
     return others.every((one) => known.includes(one));

@@ -6,6 +6,7 @@ import type { RemoteHost } from "../cluster/remote-host.js";
 import type { Attend } from "../core/hold.js";
 import type { Measurements, RunObserver } from "../core/observer.js";
 import type { RerunCommand, SuiteTestReference } from "../core/test-spec.js";
+import type { KnownDefect } from "../core/traits.js";
 
 export interface RunOptions {
   readonly out: string;
@@ -29,10 +30,10 @@ export interface RunOptions {
   readonly skipsBaseline?: boolean;
   /** End the trials at the first detected violation. The final phase follows as usual. */
   readonly failFast?: boolean;
-  /** The run ends as soon as the defect with this signature has shown, without its final phase. */
+  /** The run ends as soon as the defect with this signature has shown. It reads back only if a write may be lost. */
   readonly sought?: string;
-  /** The signatures that may be those of known defects. They decide no verdict, so they cut no wait short. */
-  readonly known?: readonly string[];
+  /** The defects that its suite accepts. They do not end the run early, but a known hang gets a shorter wait. */
+  readonly known?: readonly KnownDefect[];
   /** What earlier clusters of the same database have shown. Default: nothing. */
   readonly measured?: Measurements;
   /** Whether it gets a report even if it has found nothing. Default: yes. */

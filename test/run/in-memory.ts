@@ -23,7 +23,8 @@ export function leaveAlone(
   const { signal } = new AbortController();
   const checks: RunChecks = {
     refuted: signal,
-    hasShownSought: false,
+    needsLastReadBack: true,
+    acceptsHang: () => false,
     hasShownKnown: false,
     readHistory,
     hasViolation: () => false,
