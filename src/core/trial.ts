@@ -416,7 +416,7 @@ function estimateInstruction(instruction: Instruction): number {
 }
 
 /** The time that the waits of these trials usually take, in ms. */
-export const estimateDuration = (trials: readonly Trial[]): number =>
+export const estimateDuration = (trials: readonly Pick<Trial, "actions">[]): number =>
   trials
     .flatMap(({ actions }) => actions)
     .reduce((ms, instruction) => ms + estimateInstruction(instruction), 0);

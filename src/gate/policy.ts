@@ -54,13 +54,15 @@ function fitToLimit(plan: GatePlan, { records }: SearchState): GatePlan {
 }
 
 /**
- * Whether the cluster has had a walk that no pass does without. An optional one may still be read back
- * when the limit stops its cluster, none of whose trials would then count.
+ * Whether an optional walk would put at risk the walks of this cluster that no pass does without. None of its
+ * trials counts if the limit stops it in a read-back, which may take as long as the walk before it.
  */
-const hasEssentialTrial = ({ records, asking }: SearchState): boolean =>
-  listTrialRecords(records).some(
-    (trial) => trial.cluster === asking?.number && isNeeded(trial) && !trial.endsInTime,
+function risksEvidence({ forMs }: GatePlan, stepsEndMs: number, state: SearchState): boolean {
+  const hasEvidence = listTrialRecords(state.records).some(
+    (trial) => trial.cluster === state.asking?.number && isNeeded(trial) && !trial.endsInTime,
   );
+  return hasEvidence && findTimeLeft(state, stepsEndMs) > forMs + STOP_MS - stepsEndMs;
+}
 
 export const createGatePolicy = (plan: GatePlan): Policy => ({
   next(state) {
@@ -69,7 +71,8 @@ export const createGatePolicy = (plan: GatePlan): Policy => ({
     if (findOvertimeLeft(plan, state) === 0) return null;
 
     const fitted = fitToLimit(plan, state);
-    if (findTrialTime(state, fitted.stepsEndMs ?? Infinity) < TRIAL_MIN_MS) return null;
+    const { stepsEndMs = Infinity } = fitted;
+    if (findTrialTime(state, stepsEndMs) < TRIAL_MIN_MS) return null;
 
     const { shares, known = [], isCampaign: goesOn } = plan;
     const judge = acceptKnown(known);
@@ -78,7 +81,7 @@ export const createGatePolicy = (plan: GatePlan): Policy => ({
       state.asking,
       known,
     );
-    if (label === null || (label.endsInTime && hasEssentialTrial(state))) return null;
+    if (label === null || (label.endsInTime && risksEvidence(plan, stepsEndMs, state))) return null;
     return createJob(label, fitted, state);
   },
 

@@ -200,17 +200,15 @@ async function search(
   // A test that is meant to fail does so by itself, and one proof of that is enough.
   const own = subjects.filter(({ prefix }) => expected === "valid" || prefix === "");
   const { forMs, isLimited = false } = selected;
-  const shares = arrangeTurns(addKeptShares(joinShares(own, drawn), kept, seed), {
-    isLimited,
-    seed,
-  });
+  const limitMs = isLimited ? forMs : undefined;
+  const shares = arrangeTurns(addKeptShares(joinShares(own, drawn), kept, seed), { limitMs, seed });
   const out = join(context.dir, CLUSTERS_DIR);
   mkdirSync(out, { recursive: true });
 
   const scope = {
     ...describeScope(resolved, shares, untested),
     known,
-    ...(isLimited && { limitMs: forMs }),
+    limitMs,
   };
   context.append({ kind: "search", test: test.name, seed, attempt, scope });
 

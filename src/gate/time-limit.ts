@@ -3,8 +3,8 @@
  *
  * ```text
  *                          --for
- * drawn and optional walks   |  read back
- * essential walks            |     |  read back
+ * drawn walks                |  read back
+ * the turns of the mixes     |     |  read back
  *                                  steps end      all clusters are stopped, unless they seem to hang
  * ```
  */
@@ -69,9 +69,9 @@ export function explainShortTime(
 
 /** A walk that was cut short would have taken longer than it has had. */
 function estimateWalk(
-  { name, usualMs = USUAL_TRIAL_MS }: SearchShare,
+  { name, usualMs = 0 }: SearchShare,
   records: readonly SearchRecord[],
 ): number {
   const tries = listTrialRecords(records).filter((one) => one.share === name && isNeeded(one));
-  return Math.max(usualMs, ...tries.map(({ tookMs }) => tookMs));
+  return Math.max(usualMs || USUAL_TRIAL_MS, ...tries.map(({ tookMs }) => tookMs));
 }

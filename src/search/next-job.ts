@@ -73,7 +73,6 @@ export function chooseJob(state: ShareState): JobLabel | null {
   if (goesOn && hasFailed && isOver) return null;
 
   const isDue = (lack: Lack): boolean => {
-    if (isOver && lack.isOptional) return false;
     if (hasFailed) return lack.kind === "situation" && lack.isUntouched;
     if (lack.kind === "effect" && lack.effect === SLOW_DISK) return lack.tries === 0;
     return lack.tries < (isOver && waive(lack) === null ? TRIES : TRIES - 1);

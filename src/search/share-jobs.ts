@@ -107,7 +107,8 @@ function pickTrial(
   const findLimit = (endMs: number): number =>
     Math.min(AGE_MAX_MS, Math.max(LIMIT_MIN_MS, findTimeLeft(state, endMs)));
   const limitMs = findLimit(plan.forMs);
-  const endMs = isNeeded(label) && !label.endsInTime ? plan.stepsEndMs : plan.forMs;
+  const neededEndMs = plan.stepsEndMs ?? (label.endsInTime ? plan.forMs : undefined);
+  const endMs = isNeeded(label) ? neededEndMs : plan.forMs;
   return {
     trial: endMs === undefined ? trial : { ...trial, limitMs: findLimit(endMs) },
     failover,

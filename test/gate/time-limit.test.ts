@@ -70,7 +70,7 @@ interface Cluster {
 function simulate(world: World) {
   const { places, slowness, failoverMs, endingMs, limitMs, seed, idleFault } = world;
   const isLimited = limitMs !== null;
-  const shares = arrangeTurns(SHARES, { isLimited, seed });
+  const shares = arrangeTurns(SHARES, { limitMs: limitMs ?? undefined, seed });
   const policy = createGatePolicy({ shares, forMs: limitMs ?? 60_000, isLimited });
   const startMs = 2000 * slowness;
   const records: SearchRecord[] = [];
@@ -189,12 +189,20 @@ test("a limit spares a pass the mixes that only have clusters of their own, but 
     { prefix: "", resolved: only("bulk"), weight: 1 },
     { prefix: "counter: ", resolved: only("usual,busy", "counter"), weight: 1 },
   ];
-  const turns = arrangeTurns(joinShares(subjects), { isLimited: true, seed: 1 });
+  const turns = arrangeTurns(joinShares(subjects), { limitMs: 60_000, seed: 1 });
 
   expect(turns.filter(({ isOptional }) => !isOptional).map(({ name }) => name)).toEqual([
     "takeovers",
     "counter: usual",
   ]);
+});
+
+test("a walk whose waits alone outlast the limit holds up no other", () => {
+  const findLast = (limitMs: number, seed: number): string =>
+    arrangeTurns(SHARES, { limitMs, seed }).at(-1)!.name;
+
+  expect(new Set(range(8).map((seed) => findLast(20_000, seed)))).toEqual(new Set(["long"]));
+  expect(new Set(range(8).map((seed) => findLast(60_000, seed))).size).toBeGreaterThan(1);
 });
 
 const USUAL: World = {
