@@ -6,13 +6,14 @@
  * With `--trials random`, walks take turns with drawn faults until the time limit.
  */
 
+import { sumBy } from "es-toolkit";
 import { majorityOf } from "../../checker/base/quorum.js";
 import { invalidValue } from "../../checker/base/text.js";
 import { findFailoverMs, hasFailedOver } from "../../checker/run/outages.js";
 import { ifKnown, mayFailOver, type Remark, WALK } from "../../checker/run/run-record.js";
 import { nameFault } from "../../nemesis/fault.js";
 import { explainUnsupported } from "../../nemesis/inject/capabilities.js";
-import { createDraw, interpolate, pickOne, shuffle } from "../../nemesis/schedule/draw.js";
+import { createDraw, interpolate, shuffle } from "../../nemesis/schedule/draw.js";
 import {
   estimateDuration,
   findNeeds,
@@ -212,9 +213,9 @@ class PlanProgress {
     if (findCast().failover === undefined && measurement) yield* this.#runTrial(measurement);
 
     const cast = simulated ? shortenForSimulation(findCast(), input) : findCast();
-    const shares = (hasWalks(input) ? listShares(input) : [])
-      .filter(({ name }) => !ONLY_IN_SEARCHES.includes(name))
-      .flatMap((one) => Array<Share>(2 * one.share).fill(one));
+    const shares = (hasWalks(input) ? listShares(input) : []).filter(
+      ({ name, share }) => share > 0 && !ONLY_IN_SEARCHES.includes(name),
+    );
 
     let walkedMs = 0;
     let turn = 0;
@@ -224,7 +225,7 @@ class PlanProgress {
       const isWalkDue = turn === 0 ? pick("walk") < 0.5 : 2 * walkedMs <= beganMs;
       if (isWalkDue && shares.length > 0) {
         // With a slow failover, a whole walk could outlast the campaign, and would then not count.
-        const walk = pickOne(shares, pick("mix")).draw(cast, { number: turn });
+        const walk = pickShare(shares, pick("mix")).draw(cast, { number: turn });
         const limitMs = Math.max(timeLimitMs, cast.limitMs);
         yield* this.#runTrial(simulated ? walk : { ...walk, limitMs });
         walkedMs += this.#elapsedMs - beganMs;
@@ -536,4 +537,10 @@ function order(trials: readonly Trial[], seed: number): readonly Trial[] {
   return shuffle(trials, createDraw(seed, 0, "trials"), "order").toSorted(
     (a, b) => rank(a) - rank(b),
   );
+}
+
+/** Picks a share as often as its part says. `drawn` is at least 0 and below 1. */
+function pickShare(shares: readonly Share[], drawn: number): Share {
+  let rest = drawn * sumBy(shares, ({ share }) => share);
+  return shares.find(({ share }) => (rest -= share) < 0) ?? shares.at(-1)!;
 }
