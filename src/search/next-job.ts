@@ -77,8 +77,11 @@ export function chooseJob(state: ShareState): JobLabel | null {
     if (lack.kind === "effect" && lack.effect === SLOW_DISK) return lack.tries === 0;
     return lack.tries < (isOver && waive(lack) === null ? TRIES : TRIES - 1);
   };
+  // Of whole tests and kept walks, any one is all that a pass needs.
+  const isCounted = (share: string): boolean =>
+    shares.some(({ name, count }) => name === share && count !== undefined);
   const isTaken = ({ share }: Lack): boolean =>
-    running.some(({ job }) => job.share === share && isNeeded(job));
+    running.some(({ job }) => job.share === share && (isNeeded(job) || isCounted(share)));
   const isOwn = (share: string): boolean =>
     subject === null || shares.some((one) => one.name === share && one.subject === subject);
   const isPossible = (share: string): boolean => !isFirst || isOwn(share);

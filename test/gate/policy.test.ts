@@ -107,6 +107,14 @@ test.each([
   expect(job.drawTest(3).controls).toEqual({ command: "0 40000", failFast });
 });
 
+test("no more tests are drawn than were asked for, also while the first one still runs", () => {
+  const draw = () => ({ resolved: REAL });
+  const policy = createGatePolicy({ shares: joinShares([], { count: 1, draw }), forMs: FOR_MS });
+  const others = [describeCluster(policy.next(describeSearch())!.label)];
+
+  expect(policy.next(describeSearch({ others }))).toBeNull();
+});
+
 test("a database that was already running gets no trial after a violation, which would be blamed for it", () => {
   const goesOn = (isAttached: boolean, hasViolation: boolean): boolean =>
     createGatePolicy({ ...GATE, isAttached }).next(describeSearch({ hasViolation })) !== null;
