@@ -246,7 +246,7 @@ oneIn(3).each<[QueueBug | undefined, RegExp]>([
   ],
   [
     "only pretends to renew",
-    /^invalid: A job was lost or had two workers\. Client \d on n1 took the job \d+ while/,
+    /^invalid: A job was mishandled\. Client \d on n1 took the job \d+ while/,
   ],
   ["never offers a job again", /^invalid: .* \d+ acknowledged jobs? lost/],
   ["drops a job", /^invalid: .* \d+ acknowledged jobs? lost/],

@@ -216,15 +216,12 @@ function createLogService(bug: LogBug | null): Service {
 
 longTest.each([
   [null, /^valid: the polls returned \d+ messages .*, among them all that were acknowledged/],
-  ["drops a message", /^invalid: Messages were lost, repeated or reordered\. .*\d+ lost/],
+  ["drops a message", /^invalid: Acknowledged writes were lost\. .*\d+ lost/],
   [
     "stores a message twice",
-    /^invalid: Messages were lost, repeated or reordered\. .*\d+ duplicate/,
+    /^invalid: Messages were skipped, repeated or reordered\. .*\d+ duplicate/,
   ],
-  [
-    "reuses an offset",
-    /^invalid: Messages were lost, repeated or reordered\. .*\d+ inconsistent-offset/,
-  ],
+  ["reuses an offset", /^invalid: Acknowledged writes were lost\. .*\d+ inconsistent-offset/],
 ] as const)("log: a service is accused exactly if it has a bug (%s)", async (bug, expected) => {
   expect((await run(createLogService(bug), { workload: "log" })).summary).toMatch(expected);
 });

@@ -18,7 +18,7 @@ test("a key that stayed blocked beside a majority is named with its outage, and 
 
   expect(blocked).toMatchObject({ outages: 2, keys: 1 });
   expect(describeBlockedKeys({ ...blocked, ms: 12_000, during: "n3 was cut off" })).toBe(
-    "1 key stayed blocked for 12 s while n3 was cut off, although the other nodes were a majority. That was the longest of 2 such outages.",
+    "1 key stayed blocked for 12\u00a0s while n3 was cut off, although the other nodes were a majority. That was the longest of 2 such outages.",
   );
 });
 
