@@ -42,6 +42,9 @@ export interface CiFlags extends SelectionOptions {
   readonly verbose?: boolean;
 }
 
+/** A search that was interrupted waits neither for its time nor for what a pass lacks. */
+const STOPPING = { leftMs: 0, missing: [], parked: 0, overtime: undefined };
+
 /** Returns the exit code. An error is also written to the JUnit file, as a test that has failed. */
 export async function runCi(
   file: string | undefined,
@@ -98,7 +101,10 @@ async function runAndReport(
       // If kvtest is killed, the JUnit file must not still show an earlier pass.
       onChange: ({ results, remainingTrials }) => writeJunit(results, file, flags, remainingTrials),
       onProgress: (progress) =>
-        progressLine.summarize(describeSearch(progress), progress.trials > 0),
+        progressLine.summarize(
+          describeSearch(shutdown.signal.aborted ? { ...progress, ...STOPPING } : progress),
+          progress.trials > 0,
+        ),
       onAttempt({ test, index }, attempt) {
         progressLine.summarize(null);
         if (quiet || (suite.tests.length === 1 && attempt === 1)) return;

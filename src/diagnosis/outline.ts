@@ -54,6 +54,8 @@ export interface Outline {
   readonly outcomes: string;
   /** What a reader must know whatever the verdict is, such as an exception of the client. */
   readonly notes?: readonly string[];
+  /** That one of the notes which says why most operations did not succeed. Absent if they did. */
+  readonly failures?: string;
   /** What was seen and did not count, whatever the verdict is. Absent if there is nothing. */
   readonly excuses?: readonly Excuse[];
   /** The defects that the suite accepts, whether or not they have shown. Absent if it lists none. */
@@ -108,6 +110,7 @@ export function outlineVerdict({ verdict, violations, config }: Diagnosed): Outl
     scorecard: scoreVerdict(verdict),
     outcomes: describeLoad([verdict]),
     notes: listNotes(verdict),
+    failures: findDetails(verdicts, "tested")?.failures,
     excuses: verdict.excuses,
     reached: findReached([verdict]),
     assertions: findDetails(verdicts, "assertions")?.wanted,

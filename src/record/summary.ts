@@ -177,6 +177,7 @@ export function joinClusters(
       ...outline,
       title: outline.reason === "" ? title : outline.title,
       expected,
+      failures: undefined,
       notes: joinNotes(listSummaries(all)),
       excuses: joinIfAny(listSummaries(all).flatMap((run) => run.outline.excuses ?? [])),
       reached,
@@ -206,12 +207,23 @@ export function sumExcuses(records: readonly SearchRecord[]): readonly Excuse[] 
   return joinIfAny([...runs.flatMap(({ outline }) => outline.excuses ?? []), ...failedStarts]);
 }
 
-/** The clusters of a search mostly say the same, with other keys or addresses. */
-const joinNotes = (runs: readonly RunSummary[]): readonly string[] =>
-  uniqBy(
-    runs.flatMap(({ outline }) => outline.notes ?? []),
+/**
+ * The clusters of a search mostly say the same, with other keys or addresses. That most operations have
+ * failed is said once, and only if it is true of all clusters together.
+ */
+function joinNotes(runs: readonly RunSummary[]): readonly string[] {
+  const counts = runs.flatMap(({ outcomes }) => outcomes ?? []);
+  const haveMostFailed =
+    sumBy(counts, ({ ok, rejected, fail, info }) => fail + info - ok - rejected) > 0;
+  const ofFailures = runs.flatMap(({ outline }) => outline.failures ?? []);
+  const shown = haveMostFailed || runs.length === 1 ? ofFailures[0] : undefined;
+
+  const notes = runs.flatMap(({ outline }) => outline.notes ?? []);
+  return uniqBy(
+    notes.filter((note) => note === shown || !ofFailures.includes(note)),
     findForm,
   );
+}
 
 interface FoundDefect {
   readonly defect: Defect;

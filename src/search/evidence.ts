@@ -181,7 +181,7 @@ export function waive(lack: Lack): Remark | null {
   return findObstacle(lack) ?? { what, why: `it never happened that ${aim!.name}` };
 }
 
-export const NO_TURN = "mixes for which --for left no time";
+export const NO_TURN = "mixes that did not finish within --for";
 
 function findObstacle(lack: Lack): Remark | null {
   if (lack.tries === 0) return null;

@@ -167,3 +167,17 @@ test.each([
     );
   },
 );
+
+test("that most operations have failed is said once, and only if it is true of all clusters together", () => {
+  const run = (ok: number, fail: number, failures?: string) =>
+    toCluster({
+      ...wrong,
+      outcomes: { ok, rejected: 0, fail, info: 0 },
+      outline: { ...wrong.outline, failures, notes: failures === undefined ? [] : [failures] },
+    });
+  const failing = [run(1, 9, "most were refused"), run(1, 9, "most timed out")];
+  const listNotes = (all: typeof failing) => joinClusters(all, all).outline.notes;
+
+  expect(listNotes(failing)).toEqual(["most were refused"]);
+  expect(listNotes([...failing, run(100, 0)])).toEqual([]);
+});
