@@ -7,7 +7,7 @@ import { requireResolved } from "../../src/config/resolve-test.js";
 import type { KnownDefect } from "../../src/core/traits.js";
 import { createGatePolicy } from "../../src/gate/policy.js";
 import { runResolvedTest } from "../../src/harness/run-test.js";
-import { listClusterRecords } from "../../src/record/records.js";
+import { listClusterRecords, listTrialRecords } from "../../src/record/records.js";
 import type { FinishedRun } from "../../src/run/result.js";
 import { countCores } from "../../src/search/processors.js";
 import { runSearch } from "../../src/search/search.js";
@@ -86,14 +86,17 @@ describe.runIf(countCores() > 1)("an overloaded search", () => {
     expect(records.filter(({ cluster }) => cluster === first)).toEqual([]);
   });
 
-  test("keeps the traits of a stopped cluster that has failed", async () => {
+  test("keeps the failure and the trial of a stopped cluster that has failed", async () => {
     const flags = { simulate: true, writeQuorum: 0, readFrom: "any", timeLimit: "2s", seed: 1 };
     const resolved = requireResolved(withOptions(await requireDatabase(), flags));
     const shown = await runResolvedTest(resolved, { out: freshDir() });
     const { first, records } = await (await startSearch({ shown })).endAfterStop();
 
     const record = listClusterRecords(records).find(({ cluster }) => cluster === first)!;
-    expect(record.summary!.findings[0]).toMatchObject({ traits: ["restart"] });
+    const trials = listTrialRecords(records).filter(({ cluster }) => cluster === first);
+    expect(record).toMatchObject({ status: "invalid", end: { kind: "judged" } });
+    expect(record.summary!.findings).not.toEqual([]);
+    expect(trials).toMatchObject([{ traits: ["restart"] }]);
   });
 
   test("cuts no trial short if it has to tell known defects from new ones", async () => {
