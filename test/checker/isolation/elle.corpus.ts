@@ -66,6 +66,13 @@ function classify(
     if (history.workload === "rw-register") {
       return "cycles through writes whose order Elle does not infer";
     }
+    const disagrees = (): boolean =>
+      check(history, { consistency: ["serializable"] }).details.anomalyTypes.includes(
+        "incompatible-order",
+      );
+    if (types.join() === "G0" && models.every((model) => WEAKEST.includes(model)) && disagrees()) {
+      return "write cycles where reads of a list disagree";
+    }
     return (details.lostAppends?.lost ?? 0) > 0 ? "cycles through appends that nobody read" : null;
   }
   // Strict serializability implies what these options assume.
