@@ -214,7 +214,7 @@ export async function rerunDefect(options: RerunOptions): Promise<EndedReruns> {
     target,
     state,
     dir: file.dir,
-    earlierBaseline: judgeReruns(state).baseline === null ? readEarlierBaseline(dir) : null,
+    earlierBaseline: judgeReruns(state).baseline?.isComplete ? null : readEarlierBaseline(dir),
     excuses: sumExcuses(records),
     leftOut: explainLeftOut(state, records),
     firstHit: own.find((rerun) => shows(state.shape, rerun)) ?? null,
