@@ -50,7 +50,10 @@ describe("in format-3", () => {
   test("a kept walk still finds the defect", async () => {
     const { dir } = copyStored("format-3");
     cpSync(join(dir, "kept"), dir, { recursive: true });
-    const { exitCode, stdout, stderr } = await askKvtest(["ci", "--jobs", "1", "--fail-fast"], dir);
+    const { exitCode, stdout, stderr } = await askKvtest(
+      ["ci", "--for", "0", "--jobs", "1", "--fail-fast"],
+      dir,
+    );
 
     expect(exitCode, stdout + stderr).toBe(1);
     expect(stdout).toContain("lost-writes-49791c failed in 1 of");
