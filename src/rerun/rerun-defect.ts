@@ -116,7 +116,7 @@ export interface EndedReruns extends Omit<RerunProgress, "leftMs"> {
   readonly accepted: readonly string[];
   /** Why the first rerun that does not count has no result, or why no cluster has started. */
   readonly leftOut: string | null;
-  /** What an earlier release has measured, if that cannot be compared and there is no baseline of this one. */
+  /** What an earlier release has measured, if that cannot be compared and this one has no complete baseline. */
   readonly earlierBaseline: string | null;
   /** What the reruns of this command have seen and not counted. Absent if there is nothing. */
   readonly excuses?: readonly Excuse[];
