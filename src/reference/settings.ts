@@ -50,7 +50,7 @@ const MODE = defineType<ModeName, ModeName>("<mode>", explainMode, findMode);
 export const REFERENCE_OPTIONS = {
   mode: option("leader, quorum, raft, ...", MODE, {
     default: "leader",
-    group: "Cluster:",
+    group: "The reference store, without --db:",
   }),
   ...MODE_OPTIONS,
   replicationDelay: option(

@@ -105,17 +105,17 @@ export const MODE_OPTIONS = {
   writeQuorum: option("acknowledgements per write", QUORUM, {
     placeholder: "<n>",
     default: "majority",
-    group: "Cluster:",
+    group: "The reference store, without --db:",
   }),
   readQuorum: option("replicas per read", QUORUM, {
     placeholder: "<n>",
     default: "majority",
-    group: "Cluster:",
+    group: "The reference store, without --db:",
   }),
   readFrom: option("leader, any or quorum", choice(["leader", "any", "quorum"]), {
     placeholder: "<node>",
     default: "leader",
-    group: "Cluster:",
+    group: "The reference store, without --db:",
   }),
 };
 
