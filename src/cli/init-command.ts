@@ -64,6 +64,7 @@ import {
 } from "../setup/init/operators.js";
 import { listHomePaths, shortenPaths } from "../setup/init/paths.js";
 import { listAllQuorums, proposeSweep } from "../setup/init/propose-sweep.js";
+import { runAside } from "../setup/init/run-aside.js";
 import { describeVariable, referToSecrets } from "../setup/init/variables.js";
 import {
   findNpmSource,
@@ -451,7 +452,11 @@ async function learnFailover(
   dir: string,
   interrupted: AbortSignal,
 ): Promise<DatabaseDefinition["failover"]> {
-  const say = (text: string): undefined => void process.stdout.write(`failover: ${text}\n`);
+  let logs = "";
+  const say = (text: string): undefined => {
+    process.stdout.write(`failover: ${text}\n${logs}`);
+    logs = "";
+  };
   try {
     const loaded = await loadDatabase(definition, resolve(dir));
     if (!loaded.ok) throw new UsageError("invalid options:", loaded.problems);
@@ -471,7 +476,13 @@ async function learnFailover(
     const observer = new ProgressLine(false).observeStatus();
     const overdue = AbortSignal.timeout(limitMs);
     const signal = AbortSignal.any([interrupted, overdue]);
-    const ms = await measureFailoverOf(loaded.value, signal, observer);
+    const ms = await runAside({
+      name: "failover",
+      interrupted,
+      ask: (place) => measureFailoverOf(loaded.value, { ...place, signal, observer }),
+      hasFailed: (measured) => typeof measured !== "number",
+      onLogs: (folder) => (logs = `  logs of the nodes: ${folder}\n`),
+    });
     if (typeof ms === "string") {
       const why = overdue.aborted ? "The store did not serve again in time." : ms;
       return say(`not measured; kvtest ci measures it. ${why}`);

@@ -9,6 +9,7 @@ import type { DatabaseDefinition } from "../database/definition.js";
 import { escapeInvisible } from "../diagnosis/format.js";
 import { describeRunError } from "../harness/worker.js";
 import { addOperations, type Operation, type OperatorAnswers } from "../setup/init/operators.js";
+import { runAside } from "../setup/init/run-aside.js";
 import { type TriedOperation, tryOperation } from "../setup/init/try-operation.js";
 import { UsageError } from "./exit.js";
 import { ProgressLine } from "./progress-line.js";
@@ -51,13 +52,20 @@ export async function selectWorking(
   definition: DatabaseDefinition,
   { dir, signal }: { readonly dir: string; readonly signal: AbortSignal },
 ): Promise<readonly Operation[]> {
+  const logs = new Map<Operation, string>();
   const tryOne = async (operation: Operation): Promise<TriedOperation> => {
     signal.throwIfAborted();
     process.stderr.write(`\ntrying ${operation.name} on each node (Ctrl-C skips this)\n`);
     const loaded = await loadDatabase(addOperations(definition, [operation]), resolve(dir));
     if (!loaded.ok) throw new UsageError("invalid options:", loaded.problems);
     const observer = new ProgressLine(false).observeStatus();
-    return tryOperation(loaded.value, operation.name, { signal, observer });
+    return runAside({
+      name: "operation",
+      interrupted: signal,
+      ask: (place) => tryOperation(loaded.value, operation.name, { ...place, signal, observer }),
+      hasFailed: ({ works, violation }) => !works || violation !== undefined,
+      onLogs: (folder) => logs.set(operation, folder),
+    });
   };
 
   const working: Operation[] = [];
@@ -75,6 +83,7 @@ export async function selectWorking(
         : [
             `  It has found a violation, which ${KVTEST} run --nemesis ${operation.name} may show again: ${violation}`,
           ]),
+      ...(logs.has(operation) ? [`  logs of the nodes: ${logs.get(operation)}`] : []),
     ];
     const text = lines.join("\n").split("\n").map(escapeInvisible).join("\n");
     process.stdout.write(hideInMessage(`${text}\n`));

@@ -1,4 +1,12 @@
-import { copyFileSync, cpSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
+import {
+  copyFileSync,
+  cpSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  rmSync,
+  writeFileSync,
+} from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
 import { expect, test } from "vitest";
@@ -308,6 +316,9 @@ test.runIf(process.platform === "linux" && findExecutable("script") !== null).co
     });
 
     check((await running).exitCode, output).toBe(0);
+    const [, logs = ""] = /logs of the nodes: (\S+)/.exec(output) ?? [];
+    check(readdirSync(logs), "the logs of the failed measurement stay").toContain("n1.log");
+    rmSync(join(logs, ".."), { recursive: true });
     check(questions.has("meant to stay blocked"), output).toBe(false);
     check((readDefinition(dir) as { failover?: string }).failover).toBe(failover);
   },

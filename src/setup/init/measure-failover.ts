@@ -1,12 +1,10 @@
 /** Finds out once whether a store goes on without its leader, so that no later run has to. */
 
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
-import { join } from "node:path";
 import { withOptions } from "../../config/options.js";
 import { requireResolved } from "../../config/resolve-test.js";
-import type { Measurements, RunObserver } from "../../core/observer.js";
+import type { Measurements } from "../../core/observer.js";
 import type { TestSource } from "../../core/resolved-test.js";
+import type { RunControls } from "../../harness/run-controls.js";
 import { runResolvedTest } from "../../harness/run-test.js";
 import { MEASUREMENT } from "../../plan/named-trials.js";
 
@@ -14,18 +12,16 @@ import { MEASUREMENT } from "../../plan/named-trials.js";
 const PRECISION_MS = 100;
 
 /**
- * Runs the trial that measures the failover, and leaves no files. Resolves with the value for
+ * Runs the trial that measures the failover. Resolves with the value for
  * `failover`, in ms; if the trial had no result, with the sentence that says why.
  *
  * @throws what `runResolvedTest` throws
  */
 export async function measureFailoverOf(
   loaded: TestSource,
-  signal: AbortSignal,
-  observer?: Partial<RunObserver>,
+  { signal, observer, ...place }: RunControls & { readonly signal: AbortSignal },
 ): Promise<number | null | string> {
   const resolved = requireResolved(withOptions(loaded, { trials: [MEASUREMENT] }));
-  const out = mkdtempSync(join(tmpdir(), "kvtest-failover-"));
   const done = new AbortController();
   let ms: number | null | undefined;
 
@@ -39,18 +35,10 @@ export async function measureFailoverOf(
     done.abort();
   };
 
-  // A second signal ends the process at once.
-  const removeFiles = (): void => rmSync(out, { recursive: true, force: true });
-  process.once("exit", removeFiles);
-  try {
-    const { verdict } = await runResolvedTest(resolved, {
-      out,
-      signal: AbortSignal.any([signal, done.signal]),
-      observer: { ...observer, measured },
-    });
-    return ms === undefined ? verdict.because : ms;
-  } finally {
-    process.off("exit", removeFiles);
-    removeFiles();
-  }
+  const { verdict } = await runResolvedTest(resolved, {
+    ...place,
+    signal: AbortSignal.any([signal, done.signal]),
+    observer: { ...observer, measured },
+  });
+  return ms === undefined ? verdict.because : ms;
 }
