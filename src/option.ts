@@ -51,7 +51,7 @@ export interface OptionMeta {
    * The section of the short help that shows the option. Without a group, the option is shown only
    * on request.
    */
-  readonly group?: "Test:" | "Faults:" | "Cluster:";
+  readonly group?: "Test:" | "Faults:" | "Cluster:" | "The reference store, without --db:";
   /**
    * The values that `kvtest campaign` draws from, where null stands for the default. What the
    * database promises must not depend on these values. An option without this field is not drawn.
