@@ -3,11 +3,15 @@
  * verdict for all that they find. Pure.
  */
 
+import { sumBy } from "es-toolkit";
 import { isObject, type Json } from "../../checker/base/json.js";
+import { addTo } from "../../checker/base/lists.js";
 import { formatCount } from "../../checker/base/text.js";
 import { isAmong } from "../../checker/checker-names.js";
 import type { Finding } from "../../checker/finding.js";
-import { type History, listOperationsAt } from "../../checker/history/operation.js";
+import { type History, listOperationsAt, type Operation } from "../../checker/history/operation.js";
+import { withOperations } from "../../checker/history/operation-columns.js";
+import type { LinearizabilityDetails } from "../../checker/linearizability/details.js";
 import { finishSentence } from "../../checker/sentence.js";
 import type { CheckResult } from "../../checker/verdict.js";
 import { checkTotalQueue } from "../../checker/workload/total-queue.js";
@@ -25,7 +29,7 @@ export function separateLoss(
   check: CheckResult,
   history: History,
 ): readonly Finding[] {
-  if (check.checker === "queue") return separateLossOfFifo(whole, history);
+  if (check.checker === "queue") return separateLossOfFifo(whole, check, history);
 
   const { count = 0, invoked = [] } = check.lostWrites ?? {};
   if (count === 0 || !isAmong(check.checker, WORKLOAD_CHECKERS)) return [whole];
@@ -49,18 +53,38 @@ export function separateLoss(
 }
 
 /** The checker of the order counts no losses, and any of them breaks the order. */
-function separateLossOfFifo(whole: Finding, history: History): readonly Finding[] {
-  const { lostCount, unexpectedCount, duplicatedCount } = checkTotalQueue(history).details;
-  // Several queues would be taken for one.
-  const isSingle = new Set(history.operations.map(({ key }) => key)).size === 1;
-  if (lostCount === 0 || !isSingle) return [whole];
+function separateLossOfFifo(
+  whole: Finding,
+  check: CheckResult,
+  history: History,
+): readonly Finding[] {
+  const queues = new Map<string | null, Operation[]>();
+  for (const op of history.operations) addTo(queues, op.key, op);
+  const counted = [...queues].map(([key, operations]) => ({
+    key,
+    ...checkTotalQueue(withOperations(history, operations)).details,
+  }));
+  const losing = counted.filter(({ lostCount }) => lostCount > 0);
+  if (losing.length === 0) return [whole];
 
+  const total = sumBy(losing, ({ lostCount }) => lostCount);
+  const [shown] = listOperationsAt(history, whole.operations ?? []);
+  const isShown = losing.some(({ key }) => key === shown?.key);
   const loss: Finding = {
     ...whole,
     pattern: "lost write",
-    frequency: { total: lostCount, unit: "write" },
+    why: isShown
+      ? whole.why
+      : finishSentence([`Other queues have lost ${formatCount(total, "acknowledged element")}`]),
+    frequency: { total, unit: "write" },
   };
-  return unexpectedCount + duplicatedCount > 0 ? [loss, { ...whole, key: null }] : [loss];
+
+  // The details of this checker are those of linearizability, whose keys are the queues.
+  const { invalidKeyCount } = check.details as LinearizabilityDetails;
+  const hasOthers =
+    invalidKeyCount > losing.length ||
+    losing.some(({ unexpectedCount, duplicatedCount }) => unexpectedCount + duplicatedCount > 0);
+  return hasOthers ? [loss, { ...whole, key: null }] : [loss];
 }
 
 function hasOtherErrors(

@@ -59,6 +59,20 @@ test.each([
   expect(diagnose(checked).violations.map((one) => one.signatures)).toEqual([signatures]);
 });
 
+test.each([
+  ["keeps its order", [1, 2], ["lost-writes"]],
+  ["reorders its messages", [2, 1], ["lost-writes", "wrong-answers"]],
+])("a queue has lost a message beside one that %s", (_, taken, signatures) => {
+  const use = (key: string, results: readonly number[]): readonly string[] => [
+    ...[1, 2].map((value) => `enqueue ${value} :key "${key}"`),
+    ...[...results, "nil"].map((result) => `dequeue nil :key "${key}" -> ${result} :key "${key}"`),
+  ];
+  const text = inTurn(...use("a", taken), ...use("b", [2]));
+  const checked = checkHistory(text, { workload: { name: "queue" } });
+
+  expect(diagnose(checked).violations.map((one) => one.signatures)).toEqual([signatures]);
+});
+
 test("a message that the last replay of its log lacks is a lost write", () => {
   const rows = [
     { f: "send", key: "a", value: 1, result: 0 },
