@@ -8,6 +8,7 @@ import type { Pattern } from "../../checker/pattern.js";
 import { locateCrash, NO_PLACE } from "../../checker/run/crash-place.js";
 import { readRunRecord } from "../../checker/run/run-record.js";
 import { findEventMs, listEarlierTraits } from "./earlier-traits.js";
+import { findKind } from "./kinds.js";
 import { countLostAtOnce } from "./loss-extent.js";
 import { findSignature, LOST_WRITES } from "./signature.js";
 import type { Evidence, Occurrence, Symptom } from "./symptoms.js";
@@ -38,32 +39,54 @@ export interface Observed {
 type Judged = Pick<Evidence, "history" | "verdict">;
 
 /** @param effects the less harmful symptoms that the diagnosis ascribes to this one */
-export function observe(symptom: Symptom, effects: readonly Symptom[], judged: Judged): Observed {
-  const keys = new Set(symptom.occurrences.map(({ key }) => key).filter((key) => key !== null));
-  // An effect may also be another bug, whose violations only happen to follow this one.
-  const ofEffects = effects.flatMap((effect) => {
-    const isImplied =
-      IMPLIED[symptom.pattern]?.includes(effect.pattern) === true ||
-      effect.occurrences.every(({ key }) => key !== null && keys.has(key));
-    return describe(effect, judged).map((one) => (isImplied ? { ...one, isImplied } : one));
+export const observe = (
+  symptom: Symptom,
+  effects: readonly Symptom[],
+  judged: Judged,
+): Observed => ({
+  observations: [
+    ...observeSymptom(symptom, judged),
+    ...observeEffects(symptom, effects, judged).flat(),
+  ],
+  seenMs: findEventMs(judged.history, findFirstEvent(symptom.occurrences)),
+});
+
+/** The observations of each effect. One may also be another bug, whose violations only happen to follow. */
+export function observeEffects(
+  symptom: Symptom,
+  effects: readonly Symptom[],
+  judged: Judged,
+): readonly (readonly Observation[])[] {
+  const impliedKinds = IMPLIED[symptom.pattern] ?? [];
+  const damaged = [symptom, ...effects.filter(({ pattern }) => impliedKinds.includes(pattern))];
+  const keys = new Set(damaged.flatMap(({ occurrences }) => occurrences.map(({ key }) => key)));
+
+  return effects.map((effect) => {
+    const isOnSameKeys = effect.occurrences.every(({ key }) => key !== null && keys.has(key));
+    return observeSymptom(effect, judged).map((seen) =>
+      isOnSameKeys || impliedKinds.includes(seen.kind) ? { ...seen, isImplied: true } : seen,
+    );
   });
-  return {
-    observations: [...describe(symptom, judged), ...ofEffects],
-    seenMs: findEventMs(judged.history, findFirstEvent(symptom.occurrences)),
-  };
 }
 
-const OLD_VALUES: readonly Pattern[] = ["stale read", "new-old inversion", "conflicting reads"];
+/** The kinds of violation in which a read returns a value that was overwritten. */
+export const OLD_VALUES: readonly string[] = [
+  "stale read",
+  "new-old inversion",
+  "conflicting reads",
+] satisfies readonly Pattern[];
 
 /** What a symptom brings with it even on other keys, such as those whose lost write was overwritten. */
-const IMPLIED: { readonly [pattern in Pattern]?: readonly Pattern[] } = {
+const IMPLIED: { readonly [pattern in Pattern]?: readonly string[] } = {
   "lost write": OLD_VALUES,
   "diverged replicas": OLD_VALUES,
   "stale read": OLD_VALUES,
   "changed data": ["value never written"],
 };
 
-function describe(symptom: Symptom, { history, verdict }: Judged): readonly Observation[] {
+/** What one symptom shows by itself. */
+export function observeSymptom(symptom: Symptom, judged: Judged): readonly Observation[] {
+  const { history, verdict } = judged;
   const { pattern, occurrences } = symptom;
   const signature = findSignature(symptom, verdict);
   const listTraits = (some: readonly Occurrence[]): readonly string[] =>
@@ -87,7 +110,13 @@ function describe(symptom: Symptom, { history, verdict }: Judged): readonly Obse
   const { lostWrites } = verdict;
   const isCounted = signature === LOST_WRITES && lostWrites !== null && lostWrites.count > 0;
   const lost = isCounted ? countLostAtOnce(history, lostWrites) : undefined;
-  return [{ signature, kind: pattern, lost, traits: listTraits(occurrences) }];
+  const kinds = occurrences.map((one) => findKind(symptom, one, judged));
+  return uniq(kinds).map((kind) => ({
+    signature,
+    kind,
+    lost,
+    traits: listTraits(occurrences.filter((_, i) => kinds[i] === kind)),
+  }));
 }
 
 /** The event by which the history had one of these occurrences. One without a place is about the whole run. */

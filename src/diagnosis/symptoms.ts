@@ -7,6 +7,7 @@
  * matched with it.
  */
 
+import { uniqBy } from "es-toolkit";
 import { isArray, isObject, sameJson } from "../../checker/base/json.js";
 import { addTo } from "../../checker/base/lists.js";
 import { type CheckerName, isAmong } from "../../checker/checker-names.js";
@@ -41,6 +42,7 @@ import type { CheckResult } from "../../checker/verdict.js";
 import { completionOf } from "../../checker/workload/evidence.js";
 import { WORKLOAD_CHECKERS } from "../../checker/workload/workload.js";
 import type { Recording } from "./causes.js";
+import { listCrowdedOut } from "./crowded-out.js";
 import { toShownOperation } from "./format.js";
 import { listImpossibleReads } from "./impossible-reads.js";
 import { findPattern } from "./patterns.js";
@@ -133,10 +135,16 @@ export function listSymptoms(evidence: Judged): readonly Symptom[] {
 
   // The checker explains only its first few keys, which one frequent defect may all have taken.
   if (isOfRegisters && isRequired("linearizable") && history.run !== undefined) {
-    const unlisted = listImpossibleReads(history).filter(
-      ({ pattern }) => !candidates.some((one) => one.pattern === pattern),
+    const further = uniqBy(
+      [...listImpossibleReads(history), ...listCrowdedOut(history)],
+      ({ pattern, operations = [] }) =>
+        `${pattern} ${findOperation(history, operations[0] ?? null)?.key}`,
     );
-    candidates.push(...groupByPattern("linearizable", unlisted, history));
+    for (const one of groupByPattern("linearizable", leaveOutMisses(further, misses), history)) {
+      const listed = candidates.findIndex(({ pattern }) => pattern === one.pattern);
+      if (listed === -1) candidates.push(one);
+      else candidates[listed] = addKeys(candidates[listed]!, one);
+    }
   }
 
   const symptoms = candidates.flatMap((candidate) =>
@@ -178,6 +186,13 @@ function separateUnproven(symptom: Symptom, { verdicts }: RunVerdict): readonly 
 
 /** A symptom before it is known whether the test forbids it. */
 type Candidate = Omit<Symptom, "isRequired">;
+
+/** Adds the occurrences on further keys. One of them may have come before the trigger of a known defect. */
+function addKeys(listed: Candidate, { occurrences }: Candidate): Candidate {
+  const keys = new Set(listed.occurrences.map(({ key }) => key));
+  const added = occurrences.filter(({ key }) => !keys.has(key));
+  return { ...listed, occurrences: [...listed.occurrences, ...added] };
+}
 
 function groupByPattern(
   checker: CheckerName,

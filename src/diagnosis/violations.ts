@@ -4,7 +4,7 @@
  * messages, and every output shows its words.
  */
 
-import { sumBy } from "es-toolkit";
+import { difference, sumBy } from "es-toolkit";
 import * as z from "zod";
 import { sameJson } from "../../checker/base/json.js";
 import { formatCount, formatDuration } from "../../checker/base/text.js";
@@ -32,12 +32,13 @@ import { joinSentences, type Sentence, sentenceText } from "../../checker/senten
 import { findMisses, type Miss } from "../../checker/staleness/misses.js";
 import { findPrefix } from "../core/encoding.js";
 import type { RecordedMessage } from "../core/message.js";
-import type { TestSpec } from "../core/test-spec.js";
+import type { RunConfig, TestSpec } from "../core/test-spec.js";
 import { type Delivery, describeDelivery, findCauses, findMessage } from "./causes.js";
 import { describeRecord } from "./fault-text.js";
 import { capitalize, formatKey, formatList, toShownOperation, truncate } from "./format.js";
+import { selectUnaccepted } from "./known-entries.js";
 import type { Proof } from "./messages.js";
-import { type Observed, observe } from "./observations.js";
+import { type Observed, observe, observeEffects, observeSymptom } from "./observations.js";
 import { explainPattern, rankHarm } from "./patterns.js";
 import { checkerName } from "./result-schemas.js";
 import { findSignature } from "./signature.js";
@@ -127,11 +128,14 @@ export interface Diagnosis {
   readonly table: TrialTable | null;
 }
 
+/** The test, and the defects that its suite accepts. */
+type Config = TestSpec & Pick<RunConfig, "known">;
+
 interface DiagnosisInput {
   readonly history: History;
   readonly verdict: RunVerdict;
   readonly messages?: readonly RecordedMessage[];
-  readonly config?: TestSpec | null;
+  readonly config?: Config | null;
 }
 
 /**
@@ -162,7 +166,9 @@ export function diagnose({
   const defects = groupSymptoms(
     symptoms.filter(({ isRequired }) => isRequired),
     context,
-  );
+  )
+    .flatMap((defect) => separateNewEffects(defect, context))
+    .sort((a, b) => rankHarm(a.symptom.pattern) - rankHarm(b.symptom.pattern));
 
   // What changed data does to its keys says nothing about a trial.
   const isDamaged = markDamagedKeys(context);
@@ -178,7 +184,7 @@ export function diagnose({
 }
 
 interface Context extends Evidence {
-  readonly config: TestSpec | null;
+  readonly config: Config | null;
 }
 
 function place(occurrence: Occurrence, context: Context): Placed {
@@ -260,6 +266,24 @@ function groupSymptoms(
     }
   }
   return defects;
+}
+
+/**
+ * What a suite does not accept is no part of a known defect. As a defect of its own, it gets its own name,
+ * story and reruns.
+ */
+function separateNewEffects(defect: SymptomGroup, context: Context): readonly SymptomGroup[] {
+  const { symptom, effects } = defect;
+  const known = context.config?.known ?? [];
+  if (known.length === 0 || effects.length === 0) return [defect];
+
+  const own = observeSymptom(symptom, context);
+  if (selectUnaccepted(known, own).length > 0) return [defect];
+
+  const ofEffects = observeEffects(symptom, effects, context);
+  const unaccepted = selectUnaccepted(known, [...own, ...ofEffects.flat()]);
+  const added = effects.filter((_, i) => ofEffects[i]!.some((seen) => unaccepted.includes(seen)));
+  return [{ symptom, effects: difference(effects, added) }, ...groupSymptoms(added, context)];
 }
 
 /** Returns a test for whether an occurrence of `other` follows from the more harmful symptom. */

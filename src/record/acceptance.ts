@@ -40,9 +40,13 @@ export function compareWithKnown(
   const ofReruns = repeated
     .flatMap(listObservations)
     .filter((seen) => seen.signature === name && hasTrigger(chosen, seen));
-  const own = [...unaccepted, ...ofReruns].filter(({ isImplied }) => !isImplied).map(write);
+  const shown = [...unaccepted, ...ofReruns];
+  // An implied kind with the name of the defect may show alone in the next gate.
+  const isOwn = (seen: Observation): boolean =>
+    !seen.isImplied || (seen.signature === name && hasTrigger(chosen, seen));
+  const own = shown.filter(isOwn).map(write);
 
-  // What a violation implies needs an entry only if it came before the trigger.
+  // What else a violation implies needs an entry only if it came before the trigger.
   const widened = addEntries(known, own);
   const rest = found.flatMap((failure) => listUnaccepted(widened, failure)).map(write);
   return {

@@ -32,6 +32,14 @@ import { rounds } from "../support/rounds.js";
 /** What a bug does, and whether it does that after the restart of its cluster, or before. */
 type Bug = { readonly needsRestart: boolean } & (
   | { readonly does: "old read" | "blind cas" | "refused write" | "early read" }
+  | {
+      readonly does:
+        | "many old reads"
+        | "lost update"
+        | "wrong refusal"
+        | "tangled reads"
+        | "tangled cas";
+    }
   | { readonly does: "crash"; readonly place: string }
   | { readonly does: "lose"; readonly writes: number }
 );
@@ -40,6 +48,9 @@ const call = (f: string, key: string, value: Json, type = "ok", node = "n1"): re
   { process: 0, type: "invoke", f, key, value: f === "read" ? null : value, node },
   { process: 0, type, f, key, value, node },
 ];
+
+const byProcess = (process: number, lines: readonly Line[]): readonly Line[] =>
+  lines.map((line) => ({ ...line, process }));
 
 const listLostKeys = (bug: Bug, key: string): readonly string[] =>
   bug.does === "lose" ? range(bug.writes).map((i) => `${key}${i}`) : [];
@@ -59,6 +70,37 @@ function act(bug: Bug, key: string): readonly (readonly Line[])[] {
         call("read", key, 3),
         ...overwrite,
       ];
+    case "many old reads":
+      return range(30).flatMap((i) => [
+        ...act({ ...bug, does: "old read" }, `${key}${i}`),
+        call("write", `${key}${i}`, null),
+        call("write", key, 2),
+      ]);
+    case "lost update": {
+      const first = call("cas", key, [0, 1]);
+      const second = byProcess(1, call("cas", key, [0, 2]));
+      return [call("write", key, 0), [first[0]!, ...second, first[1]!], call("write", key, 2)];
+    }
+    case "wrong refusal": {
+      const [invoke, end] = call("cas", key, [2, 3], "fail");
+      const refused = [invoke!, { ...end!, error: "mismatch" }];
+      return [...act({ ...bug, does: "old read" }, key), refused];
+    }
+    case "tangled reads": {
+      const writes = [1, 2].map((value) => byProcess(value, call("write", key, value)));
+      const reads = [1, 2, 1].map((value) => call("read", key, value));
+      return [
+        writes.map(([begin]) => begin!),
+        ...reads,
+        writes.map(([, end]) => end!),
+        call("write", key, 2),
+      ];
+    }
+    case "tangled cas": {
+      const [begin, end] = byProcess(1, call("cas", key, [0, 2]));
+      const meanwhile = [call("write", key, 1), call("read", key, 1)];
+      return [call("write", key, 0), [begin!], ...meanwhile, [end!], call("read", key, 2)];
+    }
     case "early read":
       return [call("read", key, 2), ...overwrite];
     case "crash": {
@@ -102,9 +144,9 @@ function recordRun(bugs: readonly Bug[]) {
   return checkHistory(history, { expectedChecks: ["linearizable", "durable"] });
 }
 
-function runCluster(number: number, bugs: readonly Bug[]) {
-  const checked = recordRun(bugs);
-  const run = { dir: `${number}`, config: config!, verdict: checked.verdict, ...diagnose(checked) };
+function runCluster(number: number, bugs: readonly Bug[], known: readonly KnownDefect[]) {
+  const checked = { ...recordRun(bugs), config: { ...config!, known } };
+  const run = { dir: `${number}`, ...checked, ...diagnose(checked) };
   const summary = summarizeRun({ ...run, logs: [], interrupted: false, warnings: [] });
   return [
     recordTrial(number, { traits: ["restart"] }),
@@ -114,7 +156,7 @@ function runCluster(number: number, bugs: readonly Bug[]) {
 
 function gate(known: readonly KnownDefect[], ...clusters: readonly (readonly Bug[])[]): Conclusion {
   const shares = [{ name: "usual", subject: "0", share: 1, effects: [] }];
-  const records = clusters.flatMap((bugs, number) => runCluster(number, bugs));
+  const records = clusters.flatMap((bugs, number) => runCluster(number, bugs, known));
   return concludeSearch({ shares, untested: [], known }, records, new Map());
 }
 
@@ -198,6 +240,39 @@ test.each([
     expect(text).toContain(`${entry}]\n`);
   },
 );
+
+test.each([
+  ["lost update", "many old reads"],
+  ["wrong refusal", "old read"],
+] as const)("a %s is not crowded out by the known %s", (does, old) => {
+  const { defects } = gate(accept(OLD), [
+    { ...OLD, does: old },
+    { ...OLD, does },
+  ]);
+
+  expect(defects.map(({ novelty }) => novelty)).toEqual([
+    `Unlike the known wrong-answers, it has shown as ${does}.`,
+  ]);
+});
+
+test.each([
+  ["tangled reads", OLD, BLIND],
+  ["tangled cas", BLIND, OLD],
+] as const)("%s that no pattern fits are of the kind that is to blame", (does, same, other) => {
+  const tangled = { ...OLD, does };
+
+  expect(diagnose(recordRun([tangled])).violations[0]!.violation.pattern).toBe("no order");
+  expect(gate(accept(same), [tangled]).status).toBe("valid");
+  expect(gate(accept(other), [tangled]).status).toBe("invalid");
+});
+
+test("a new violation that follows a known loss has its own name and story", () => {
+  const { defects } = gate(accept(lose(2)), [lose(2), { ...BLIND, needsRestart: true }]);
+
+  expect(defects.map(({ name, title }) => [name, title])).toEqual([
+    ["wrong-answers", "an update replaced an old value"],
+  ]);
+});
 
 test("the story is that of the new failure, although its cluster has a more harmful known one of that name", () => {
   const { defects } = gate(accept(BLIND), [OLD, BLIND]);
