@@ -2,14 +2,13 @@
 
 import type { History } from "../../checker/history/operation.js";
 import { type EarlyVerdict } from "../../checker/judge.js";
-import { nameSignature } from "../diagnosis/signature.js";
-import { listSymptoms } from "../diagnosis/symptoms.js";
+import { listSymptoms, type Symptom } from "../diagnosis/symptoms.js";
 
-/** The signatures of the symptoms that no later event can take back. A crash is one of them. */
-export function listProvenSignatures(
+/** The symptoms that no later event can take back. A crash is one of them. */
+export function listProvenSymptoms(
   history: History,
   { verdict, proven }: EarlyVerdict,
-): string[] {
+): readonly Symptom[] {
   if (verdict.status !== "invalid") return [];
 
   return listSymptoms({ history, verdict })
@@ -17,6 +16,5 @@ export function listProvenSignatures(
     .filter(
       ({ checker, pattern }) =>
         pattern === "crash" || proven.some((one) => one.checker === checker),
-    )
-    .map(nameSignature);
+    );
 }

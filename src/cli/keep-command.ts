@@ -34,13 +34,13 @@ Examples:
 async function keep(path: string, suite: Suite): Promise<string> {
   const named = splitLike(path);
   const resolved = await planRepetition(named.dir, suite.file, {});
-  const { found } = await readFoundRun(named.dir, resolved);
+  const { found, knownThen } = await readFoundRun(named.dir, resolved);
   if (found.findings.length === 0 || resolved.written === null) {
     throw new UsageError("nothing to keep:", [`${path} has no walk that has failed`]);
   }
 
   const { signature } = chooseFailure(found, named).violation;
-  const target = createTarget(resolved, found, signature);
+  const target = createTarget(resolved, found, { signature, knownThen });
   const file = keepWalk(target, readRerunLog(realpathSync(named.dir), target), suite);
   const wrote = `wrote ${relativePath(file)}. Commit it: kvtest ci runs this walk first.`;
   if (named.signature !== undefined) return wrote;

@@ -7,6 +7,8 @@ import { formatCommand } from "../core/own-command.js";
 import { SHORT_CONFIRMATION_MS } from "../diagnosis/defects.js";
 import { type DefectInGate, offerGate } from "../gate/rare-defect.js";
 import { locateStore } from "../harness/run-test.js";
+import { countPassesAgainstHalfFix, type Frequency } from "../record/fisher.js";
+import { ENOUGH_HITS } from "../rerun/baseline.js";
 import type { Obstacle } from "../rerun/confirm.js";
 import type { EndedReruns } from "../rerun/rerun-defect.js";
 import { hasSameCode, looksAlike } from "../rerun/reruns.js";
@@ -42,9 +44,15 @@ function describeRarity({ verdict, tally, lacking, defect }: EndedReruns): strin
     return null;
   }
 
+  // A confirmation is long after one hit in two reruns too, but more of them make it short.
+  const confirmMs = defect.baseline!.confirmMs;
+  const mayBeShort =
+    !baseline.isComplete && projectConfirmation(baseline, confirmMs) <= SHORT_CONFIRMATION_MS;
+  if (mayBeShort && lacking === null) return null;
+
   const count = `${baseline.hits} of ${formatCount(baseline.reruns, "rerun")}`;
   const tooRare =
-    baseline.hits === baseline.reruns
+    mayBeShort || baseline.hits === baseline.reruns
       ? `It has shown in ${count}, which are too few for a short confirmation.`
       : `It has shown in only ${count}, which at their pace is too rare for a short confirmation.`;
   if (lacking !== null) {
@@ -58,14 +66,25 @@ function describeRarity({ verdict, tally, lacking, defect }: EndedReruns): strin
     : `${tooRare} The same line measures more, as long as you do not change the store.`;
 }
 
+/** How long it would take to complete the baseline and then confirm a fix, if the defect keeps its frequency. */
+function projectConfirmation({ hits, reruns }: Frequency, confirmMs: number): number {
+  const rerunMs = confirmMs / countPassesAgainstHalfFix({ hits, reruns });
+  const complete = { hits: ENOUGH_HITS, reruns: Math.ceil((ENOUGH_HITS * reruns) / hits) };
+  return rerunMs * (complete.reruns - reruns + countPassesAgainstHalfFix(complete));
+}
+
 /** Says whether the reruns confirm a fix and, if they do not, what the user can do next. */
 function describeNextStep(ended: EndedReruns): string {
   const { verdict, tally, lacking, further, defect } = ended;
   const { confirmation, baseline } = verdict;
   if (confirmation?.isConfirmed) {
-    return further.length === 0
-      ? "The fix is confirmed for these trials. Others may still fail, so run kvtest ci next."
-      : `The fix of ${defect.name} is confirmed, but the reruns have failed in another way.`;
+    if (further.length === 0) {
+      return "The fix is confirmed for these trials. Others may still fail, so run kvtest ci next.";
+    }
+    const doubt = further.some(({ name }) => name === defect.name)
+      ? " That has the same name, and may be another bug or what is left of this one."
+      : "";
+    return `The fix of ${defect.name} is confirmed, but the reruns have failed in another way.${doubt}`;
   }
   if (confirmation?.obstacle) return explainObstacle(confirmation.obstacle, ended);
   // Without a baseline, the advice to change the store would come too early.

@@ -92,7 +92,7 @@ export class FoundDefects {
 
   /** Whatever goes wrong here, the search goes on, and the defect stays in its result. */
   #open(run: RunSummary, signature: string): RerunFile | null {
-    const { resolved, warning } = this.#options;
+    const { resolved, known, warning } = this.#options;
     const { dir } = run;
     if (dir === null) return null;
 
@@ -102,7 +102,10 @@ export class FoundDefects {
       if (recorded.written === null) return null;
 
       const restored = restoreRecorded(resolved.loaded, recorded);
-      const target = createTarget(requireValue(restored, "cannot repeat the run:"), run, signature);
+      const target = createTarget(requireValue(restored, "cannot repeat the run:"), run, {
+        signature,
+        knownThen: known,
+      });
       return openRerunFile({
         ...this.#options,
         dir,

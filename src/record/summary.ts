@@ -1,6 +1,6 @@
 /** What a search keeps of each run, and how it tells several runs as one. */
 
-import { groupBy, isEqual, sortBy, sumBy, union, uniqBy } from "es-toolkit";
+import { groupBy, isEqual, sortBy, sumBy, uniqBy } from "es-toolkit";
 import { formatCount, formatNumber } from "../../checker/base/text.js";
 import { findDetails } from "../../checker/checks.js";
 import { joinAssertions } from "../../checker/run/assertions.js";
@@ -20,6 +20,7 @@ import {
   createDefect,
   type Defect,
   describeDefects,
+  type Failure,
   listDistinct,
   type SuiteViolation,
   showDefects,
@@ -279,10 +280,8 @@ function findDefects(
     ];
     const compared = [
       // The story must be that of the new failure, also if its run has a known one with that name.
-      ...own.map((one) =>
-        toJudgedCluster({ ...one.run, findings: union(one.failures, one.run.findings) }),
-      ),
-      ...judged.filter(({ findings }) => findings.length === 0).map(toJudgedCluster),
+      ...own.map((one) => toJudgedCluster(one.run, (failure) => one.failures.includes(failure))),
+      ...judged.filter(({ findings }) => findings.length === 0).map((one) => toJudgedCluster(one)),
     ];
 
     const others = judged.filter(
@@ -295,7 +294,7 @@ function findDefects(
       name,
       ...explainDefect(name, compared, {
         telling: telling.map(({ dir }) => dir),
-        others: others.map(toJudgedCluster),
+        others: others.map((one) => toJudgedCluster(one)),
       }),
       count: counted.includes(group) ? sumBy(sightings, (one) => countTrials(one.failures)) : 0,
       trials: sightings.every((one) => one.run.trials === 0) ? 0 : among,
@@ -320,22 +319,26 @@ function findDefects(
   );
 }
 
-export const toJudgedCluster = ({ dir, logForms, findings }: RunSummary): JudgedCluster => ({
+/** @param isPreferred chooses among the failures with one signature. Default: the most harmful is taken. */
+export const toJudgedCluster = (
+  { dir, logForms, findings }: RunSummary,
+  isPreferred: (failure: Failure) => boolean = () => true,
+): JudgedCluster => ({
   dir,
   logForms,
-  failures: listDistinct(findings).map(
-    ({ violation: { signature, title }, text, traits, seenMs }) => {
-      const alike = findings.filter(({ violation }) => violation.signature === signature);
-      return {
-        signature,
-        title,
-        text,
-        ...(traits && { traits }),
-        observations: alike.flatMap(listObservations),
-        seenMs,
-      };
-    },
-  ),
+  failures: listDistinct(findings).map((first) => {
+    const { signature } = first.violation;
+    const alike = findings.filter(({ violation }) => violation.signature === signature);
+    const { violation, text, traits, seenMs } = alike.find(isPreferred) ?? first;
+    return {
+      signature,
+      title: violation.title,
+      text,
+      ...(traits && { traits }),
+      observations: alike.flatMap(listObservations),
+      seenMs,
+    };
+  }),
 });
 
 /** A campaign may have thousands of clusters, and the reason of each has its own figures. */

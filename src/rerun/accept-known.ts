@@ -3,12 +3,13 @@
 import { uniq } from "es-toolkit";
 import { toValidity, type Validity } from "../../checker/verdict.js";
 import type { KnownDefect } from "../core/traits.js";
-import { isKnown } from "../record/known.js";
+import { type Sought, selectSought } from "../diagnosis/sought.js";
+import { isKnown, listObservations } from "../record/known.js";
 import type { Rerun } from "./reruns.js";
 
 interface Reruns {
-  /** The signature of the defect that is rerun. It is never accepted. */
-  readonly sought: string;
+  /** The defect that is rerun. It is never accepted. */
+  readonly sought: Sought;
   /** Those of one version. */
   readonly reruns: readonly Pick<Rerun, "result" | "run">[];
   readonly isConfirmed: boolean;
@@ -20,8 +21,12 @@ export function acceptKnownInReruns(
   { sought, reruns, isConfirmed }: Reruns,
 ): { readonly status: Validity; readonly accepted: readonly string[] } {
   const failures = reruns.flatMap(({ run }) => run?.failures ?? []);
-  const isAccepted = ({ signature, ...shown }: (typeof failures)[number]): boolean =>
-    signature !== sought && isKnown(known, { ...shown, violation: { signature } });
+  const isAccepted = ({ signature, ...rest }: (typeof failures)[number]): boolean => {
+    const shown = { ...rest, violation: { signature } };
+    const isSought =
+      signature === sought.signature && selectSought(sought, listObservations(shown)).length > 0;
+    return !isSought && isKnown(known, shown);
+  };
   const accepted = uniq(failures.map(({ signature }) => signature)).filter((name) =>
     failures.every((one) => one.signature !== name || isAccepted(one)),
   );

@@ -18,6 +18,7 @@ import {
   type Rerun,
   type RerunLog,
   shows,
+  showsNamesake,
   type Version,
 } from "./reruns.js";
 
@@ -45,6 +46,8 @@ export interface MeasuredBaseline extends Frequency {
   readonly rerunsPerCluster: number;
   /** The signatures that this code is known to have. */
   readonly known: readonly string[];
+  /** Whether it is known to have another defect with the same name. */
+  readonly hasNamesake: boolean;
 }
 
 /** Returns null if no counted rerun has shown the defect. */
@@ -97,6 +100,7 @@ function measureVersion(
     reached: counted.filter((rerun) => shows(shape, rerun) || hasReached(rerun, needs)).length,
     rerunsPerCluster: showsLate(shape, log) ? 1 : 1 + findOldest(hits),
     known: [...new Set([...shape.foundWith, ...own.flatMap(({ signatures }) => signatures)])],
+    hasNamesake: own.some((rerun) => showsNamesake(shape, rerun)),
   };
 }
 

@@ -30,6 +30,7 @@ import {
   type Rerun,
   type RerunLog,
   shows,
+  showsNamesake,
   type Variant,
   type Version,
 } from "./reruns.js";
@@ -101,7 +102,8 @@ export function reviewConfirmation(
   const select = (variant: Variant, wanted: Outcome): readonly Rerun[] =>
     own.filter(
       (rerun) =>
-        isSameVariant(rerun, variant) && classify(rerun, baseline, needsFinalCheck) === wanted,
+        isSameVariant(rerun, variant) &&
+        classify(rerun, { shape, baseline, needsFinalCheck }) === wanted,
     );
 
   const passes = select({ kind: "count", parts: baseline.parts }, "passed");
@@ -160,13 +162,22 @@ export function reviewConfirmation(
  */
 type Outcome = "passed" | "cut short" | "doubtful" | "open";
 
-function classify(rerun: Rerun, { known }: MeasuredBaseline, needsFinalCheck: boolean): Outcome {
+interface Comparison {
+  readonly shape: DefectShape;
+  readonly baseline: MeasuredBaseline;
+  readonly needsFinalCheck: boolean;
+}
+
+function classify(rerun: Rerun, { shape, baseline, needsFinalCheck }: Comparison): Outcome {
   const { result, end, isChecked, signatures } = rerun;
   if (result === "stopped" || (needsFinalCheck && !isChecked)) return "open";
   if (result === "unknown") return "doubtful";
   if (isReadBack(end)) return "passed";
 
-  const isKnown = result === "failed" && signatures.every((one) => known.includes(one));
+  const isKnown =
+    result === "failed" &&
+    signatures.every((one) => baseline.known.includes(one)) &&
+    (baseline.hasNamesake || !showsNamesake(shape, rerun));
   return isKnown ? "cut short" : "doubtful";
 }
 

@@ -35,7 +35,7 @@ import { upgradeRerunLine } from "../upgrade/reruns.js";
 import { findOpenVersion } from "./next-rerun.js";
 import { listReruns, type RerunPlan } from "./policy.js";
 import { type Rerun, type RerunLog, rerunSchema, type Version, versionSchema } from "./reruns.js";
-import type { RerunTarget } from "./target.js";
+import { fitToVersion, type RerunTarget } from "./target.js";
 
 export const RERUNS_FILE = "reruns.jsonl";
 
@@ -68,11 +68,12 @@ export interface RerunFile {
 
 /** Reads the earlier reruns of a defect, and finds the version that the store now has. */
 export function openRerunFile(options: RerunFileOptions): RerunFile {
-  const { target, searchId, forMs, repeats, warning } = options;
-  const dir = join(options.dir, target.shape.signature);
-  const read = readRerunLog(options.dir, target);
+  const { searchId, forMs, repeats, warning } = options;
+  const dir = join(options.dir, options.target.shape.signature);
+  const read = readRerunLog(options.dir, options.target);
 
-  const now = identifyVersion(target.resolved, options);
+  const now = identifyVersion(options.target.resolved, options);
+  const target = fitToVersion(options.target, read, now);
   const open = findOpenVersion(target.shape, read, now);
   const earlier = open === null ? { ...read, versions: [...read.versions, now] } : read;
   // The code cannot change during a gate, whose few reruns are to give a short story above all.

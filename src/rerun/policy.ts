@@ -5,11 +5,14 @@
  * search into reruns.
  */
 
-import { sumBy } from "es-toolkit";
+import { pick, sumBy } from "es-toolkit";
 import { draw, uniformIndex } from "../../checker/base/random.js";
 import { isReadBack } from "../core/trial.js";
+import type { Failure } from "../diagnosis/defects.js";
 import { joinTitles } from "../diagnosis/outline.js";
+import { selectSought } from "../diagnosis/sought.js";
 import { isAbandonedWait } from "../record/cluster.js";
+import { listObservations } from "../record/known.js";
 import { listTrialRecords, type SearchRecord } from "../record/records.js";
 import { toJudgedCluster } from "../record/summary.js";
 import type { JobLabel, TrialRecord } from "../record/trial.js";
@@ -161,7 +164,11 @@ function createJob(
   return {
     label,
     subject: nameSubject(plan, kind),
-    drawTest: () => target.buildTest(kind, number),
+    drawTest() {
+      const test = target.buildTest(kind, number);
+      const sought = pick(shape, ["signature", "others", "before"]);
+      return { ...test, controls: { ...test.controls, sought } };
+    },
     drawTrial() {
       const trials = target.buildTrials(variant, turn);
       return { trial: trials.at(-1)!, earlier: trials.slice(0, -1), isRerun: true };
@@ -218,7 +225,7 @@ const STILL_WAITING =
 
 /** @param age the number of reruns that its cluster has made before */
 function toRerun(
-  { searchId, version }: RerunPlan,
+  { searchId, version, target }: RerunPlan,
   { record, worth, cluster }: WeighedTrial & { readonly record: RerunLabel },
   age: number,
 ): Rerun {
@@ -254,7 +261,9 @@ function toRerun(
   if (!isChecked || record !== cluster.trials.at(-1)) return rerun;
 
   const { summary, tookMs = 0 } = cluster.record;
-  const run = summary && toJudgedCluster(summary);
+  const isSought = (failure: Failure): boolean =>
+    selectSought(target.shape, listObservations(failure)).length > 0;
+  const run = summary && toJudgedCluster(summary, isSought);
   const overheadMs = Math.max(0, tookMs - sumBy(cluster.trials, (trial) => trial.tookMs));
   const last: Rerun = { ...rerun, overheadMs, run };
   if (worth !== "shows-defect") return last;

@@ -3,7 +3,8 @@
 import { randomUUID } from "node:crypto";
 import { mkdirSync } from "node:fs";
 import { relative } from "node:path";
-import { sumBy } from "es-toolkit";
+import { sumBy, uniq } from "es-toolkit";
+import { formatList } from "../../checker/base/text.js";
 import type { CheckerName } from "../../checker/checker-names.js";
 import type { History } from "../../checker/history/operation.js";
 import { judgeHistory } from "../../checker/judge.js";
@@ -24,8 +25,11 @@ import {
   listDistinct,
 } from "../diagnosis/defects.js";
 import { escapeInvisible } from "../diagnosis/format.js";
+import { selectUnaccepted } from "../diagnosis/known-entries.js";
+import type { Observation } from "../diagnosis/observations.js";
 import { abbreviateList } from "../diagnosis/outline.js";
 import { MISSED_LIMIT, sortByHarm } from "../diagnosis/signature.js";
+import { selectSought } from "../diagnosis/sought.js";
 import { diagnose } from "../diagnosis/violations.js";
 import { describeRerun } from "../directory/create-run.js";
 import { readHistoryFile } from "../directory/history-file.js";
@@ -38,6 +42,7 @@ import {
 import { IN_BACKGROUND } from "../harness/run-controls.js";
 import { locateStore } from "../harness/run-test.js";
 import type { RunSummary } from "../record/cluster.js";
+import { listObservations } from "../record/known.js";
 import { listClusterRecords, type SearchRecord } from "../record/records.js";
 import { explainDefect, type JudgedCluster } from "../record/stories.js";
 import { sumExcuses, summarizeRun, toJudgedCluster } from "../record/summary.js";
@@ -50,7 +55,7 @@ import { describeMeasured, estimateRest } from "./confirm.js";
 import { openRerunFile } from "./log-file.js";
 import { type DefectState, judgeReruns, type RerunVerdict } from "./next-rerun.js";
 import { createRerunPolicy, describeDefect } from "./policy.js";
-import { listChangedVariables, listOwnReruns, type Rerun, shows } from "./reruns.js";
+import { listChangedVariables, listOwnReruns, type Rerun, shows, showsNamesake } from "./reruns.js";
 import { createTarget, type RerunTarget } from "./target.js";
 
 export interface RerunOptions {
@@ -110,7 +115,7 @@ export interface EndedReruns extends Omit<RerunProgress, "leftMs"> {
   readonly dir: string;
   /** The defect that was rerun. */
   readonly defect: Defect;
-  /** The defects with other signatures that the reruns of this version have shown, the most harmful first. */
+  /** The other defects that the reruns of this version have shown, the most harmful first. */
   readonly further: readonly Defect[];
   /** The names of the known defects that they have shown. Those are not among `further`. */
   readonly accepted: readonly string[];
@@ -132,7 +137,7 @@ export interface EndedReruns extends Omit<RerunProgress, "leftMs"> {
  */
 export async function rerunDefect(options: RerunOptions): Promise<EndedReruns> {
   const { dir, out, forMs, signal, warning } = options;
-  const { history, found } = await readFoundRun(dir, options.resolved);
+  const { history, found, knownThen } = await readFoundRun(dir, options.resolved);
   const failure = chooseFailure(found, options);
   const { signature, checker } = failure.violation;
 
@@ -150,9 +155,15 @@ export async function rerunDefect(options: RerunOptions): Promise<EndedReruns> {
     );
   }
 
-  const target = createTarget(resolved, found, signature);
-  const file = openRerunFile({ ...options, target, out: out.all, searchId: randomUUID() });
+  const { known = [] } = options;
+  const file = openRerunFile({
+    ...options,
+    target: createTarget(resolved, found, { signature, knownThen, knownNow: known }),
+    out: out.all,
+    searchId: randomUUID(),
+  });
   const { plan } = file;
+  const { target } = plan;
   const policy = createRerunPolicy(plan);
   const changed = listChangedVariables(plan.earlier, plan.version);
   if (changed !== null && options.part === undefined) warning(describeOtherSetup(changed));
@@ -199,12 +210,12 @@ export async function rerunDefect(options: RerunOptions): Promise<EndedReruns> {
   const state = describeDefect(plan, records, []);
   const own = listOwnReruns(state.log, state.version);
   const progress = describeProgress(state);
-  const { status, accepted } = acceptKnownInReruns(options.known ?? [], {
-    sought: signature,
+  const { status, accepted } = acceptKnownInReruns(known, {
+    sought: target.shape,
     reruns: own,
     isConfirmed: progress.verdict.confirmation?.isConfirmed === true,
   });
-  const { defect, further } = explainDefects(state, found, locateStore(resolved));
+  const { defect, further } = explainDefects(state, found, { store: locateStore(resolved), known });
   return {
     ...progress,
     verdict: { ...progress.verdict, status },
@@ -233,11 +244,15 @@ function describeOtherSetup(variables: readonly string[]): string {
 /** So many characters name the variables that differ. The others are counted. */
 const NAMES_COLUMNS = 60;
 
+interface FoundRun {
+  readonly history: History;
+  readonly found: RunSummary;
+  /** The defects that its suite accepted when it ran. */
+  readonly knownThen: readonly KnownDefect[];
+}
+
 /** Checks the history of the run again, which gives its stories and the signatures of its defects. */
-export async function readFoundRun(
-  dir: string,
-  { checkers }: ResolvedTest,
-): Promise<{ readonly history: History; readonly found: RunSummary }> {
+export async function readFoundRun(dir: string, { checkers }: ResolvedTest): Promise<FoundRun> {
   const heading = "cannot repeat this run:";
   const config = requireValue(readConfig(dir), heading);
   const file = requireValue(findHistory(dir), heading);
@@ -251,7 +266,7 @@ export async function readFoundRun(
   );
   const diagnosis = diagnose({ history, verdict, config, messages: readMessages(dir) });
   const run = { dir, config, verdict, ...diagnosis, logs: [], interrupted: false, warnings: [] };
-  return { history, found: summarizeRun(run) };
+  return { history, found: summarizeRun(run), knownThen: config.known ?? [] };
 }
 
 /** One failure of each defect that can be rerun, the most harmful first. */
@@ -301,7 +316,7 @@ function describeProgress(state: DefectState): Omit<RerunProgress, "leftMs"> {
 function explainDefects(
   state: DefectState,
   found: RunSummary,
-  store: StoreOptions,
+  { store, known }: { readonly store: StoreOptions; readonly known: readonly KnownDefect[] },
 ): Pick<EndedReruns, "defect" | "further"> {
   const { shape, log, version } = state;
   const { signature } = shape;
@@ -314,9 +329,14 @@ function explainDefects(
 
   // The story of a version that still has the defect is its own. Logs are compared within one version.
   const listClusters = (id: string | undefined): readonly JudgedCluster[] =>
-    log.reruns.flatMap((rerun) => (rerun.version === id ? (rerun.run ?? []) : []));
+    log.reruns
+      .filter((rerun) => rerun.version === id && !showsNamesake(shape, rerun))
+      .flatMap(({ run }) => run ?? []);
   const own = listClusters(version.id);
-  const first = toJudgedCluster(found);
+  const first = toJudgedCluster(
+    found,
+    (failure) => selectSought(shape, listObservations(failure)).length > 0,
+  );
   const hasOwnStory = own.some(({ failures }) =>
     failures.some((one) => one.signature === signature),
   );
@@ -332,7 +352,11 @@ function explainDefects(
     baseline,
   });
 
-  const kept = own.filter(({ dir }) => dir !== null);
+  const namesakes = listOwnReruns(log, version)
+    .filter((rerun) => showsNamesake(shape, rerun))
+    .flatMap(({ run }) => run ?? []);
+  const all = [...own, ...namesakes];
+  const kept = all.filter(({ dir }) => dir !== null);
   const names = new Set(kept.flatMap(({ failures }) => failures.map((one) => one.signature)));
   const others = sortByHarm([...names].filter((name) => name !== signature));
   const further = others.map((name): Defect => {
@@ -340,13 +364,34 @@ function explainDefects(
       failures.some((failure) => failure.signature === name);
     return createDefect({
       name,
-      ...explainDefect(name, own),
+      ...explainDefect(name, all),
       count: countTrials(found.findings, name),
       trials: found.trials,
       ...locate(isOf(first) ? first : kept.find(isOf)!, name),
     });
   });
-  return { defect, further };
+
+  const listNew = ({ failures }: JudgedCluster): readonly Observation[] =>
+    failures
+      .filter((one) => one.signature === signature)
+      .flatMap(({ observations = [] }) => selectUnaccepted(known, observations));
+  const unaccepted = namesakes.filter((one) => listNew(one).length > 0);
+  const telling = unaccepted.find(({ dir }) => dir !== null);
+  if (telling === undefined) return { defect, further };
+
+  const ways = unaccepted
+    .flatMap(listNew)
+    .filter(({ isImplied }) => !isImplied)
+    .map(({ kind, place }) => (place === undefined ? `as ${kind}` : `in ${place}`));
+  const namesake = createDefect({
+    name: signature,
+    ...explainDefect(signature, unaccepted),
+    count: 0,
+    trials: found.trials,
+    novelty: `Unlike the ${signature} that was rerun, it has shown ${formatList(uniq(ways))}.`,
+    ...locate(telling, signature),
+  });
+  return { defect, further: [namesake, ...further] };
 }
 
 function explainLeftOut(state: DefectState, records: readonly SearchRecord[]): string | null {

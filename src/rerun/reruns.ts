@@ -5,7 +5,9 @@
 
 import * as z from "zod";
 import { TRIAL_ENDS } from "../core/trial.js";
+import type { Observation } from "../diagnosis/observations.js";
 import { SIGNATURE_FORM } from "../diagnosis/signature.js";
+import { type Sought, selectSought } from "../diagnosis/sought.js";
 import { findChangeBeforeGoingOn, programStateSchema } from "../record/program-state.js";
 import { observationsSchema, storyTextSchema } from "../record/schemas.js";
 
@@ -115,8 +117,7 @@ export interface RerunLog {
 }
 
 /** What the choice of reruns needs to know about the trials in which a defect was found. */
-export interface DefectShape {
-  readonly signature: string;
+export interface DefectShape extends Sought {
   /** The signatures of all symptoms of the run that has found it. */
   readonly foundWith: readonly string[];
   /** The number of parts of all its trials, up to that of the violation. */
@@ -137,8 +138,20 @@ export interface DefectShape {
   readonly listNeeds: (hits: readonly Rerun[]) => readonly string[];
 }
 
-export const shows = ({ signature: wanted }: DefectShape, rerun: Rerun): boolean =>
-  rerun.signatures.includes(wanted);
+/** Whether the rerun has shown the defect. One that has not kept its observations counts by its names. */
+export function shows(sought: Sought, rerun: Rerun): boolean {
+  if (!rerun.signatures.includes(sought.signature)) return false;
+
+  const observations = listObserved(rerun);
+  return observations.length === 0 || selectSought(sought, observations).length > 0;
+}
+
+/** Whether it has shown only another defect with the same name. */
+export const showsNamesake = (sought: Sought, rerun: Rerun): boolean =>
+  rerun.signatures.includes(sought.signature) && !shows(sought, rerun);
+
+export const listObserved = ({ run }: Pick<Rerun, "run">): readonly Observation[] =>
+  run?.failures.flatMap(({ observations = [] }) => observations) ?? [];
 
 export const isSameVariant = (a: Variant, b: Variant): boolean =>
   a.kind === b.kind && isSameParts(a.parts, b.parts);

@@ -1,6 +1,6 @@
 /** Turns the run in which a defect was found into the tests and trials of its reruns. Pure. */
 
-import { memoize, range } from "es-toolkit";
+import { isEqual, memoize, range, uniqWith } from "es-toolkit";
 import { mayFailOver } from "../../checker/run/run-record.js";
 import { SITUATION_IDS } from "../../checker/run/situations.js";
 import { listFaultNames } from "../config/choose-plan.js";
@@ -8,6 +8,7 @@ import { withOptions } from "../config/options.js";
 import { findStatedFailover } from "../core/database.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import type { TestSpec } from "../core/test-spec.js";
+import type { KnownDefect } from "../core/traits.js";
 import {
   estimateDuration,
   hasLoad,
@@ -17,12 +18,28 @@ import {
   POWER_FAILURE,
   type Trial,
 } from "../core/trial.js";
+import type { Failure } from "../diagnosis/defects.js";
+import type { Observation } from "../diagnosis/observations.js";
+import { describeSought, selectSought } from "../diagnosis/sought.js";
 import { createCast, USUAL_LOAD } from "../plan/cast.js";
 import { drawWalk } from "../plan/mixes.js";
 import { hasSlowCopy, repeatWalk } from "../plan/repeat-walk.js";
 import type { RunSummary } from "../record/cluster.js";
+import { isKnown, listObservations } from "../record/known.js";
 import type { ClusterTest } from "../search/policy.js";
-import type { DefectShape, Parts, Rerun, RerunKind, Variant } from "./reruns.js";
+import { findBaseline } from "./baseline.js";
+import {
+  type DefectShape,
+  listObserved,
+  looksAlike,
+  type Parts,
+  type Rerun,
+  type RerunKind,
+  type RerunLog,
+  shows,
+  type Variant,
+  type Version,
+} from "./reruns.js";
 import {
   findLastTrial,
   keepParts,
@@ -35,6 +52,8 @@ import {
 /** A defect, with all that it takes to rerun it. */
 export interface RerunTarget {
   readonly shape: DefectShape;
+  /** What the defect has shown in the run that has found it. */
+  readonly observations: readonly Observation[];
   /** The test of the run that has found it. */
   readonly resolved: ResolvedTest;
   /** Whether its clients go at full speed. Beside other clusters, they would be too late to see a race. */
@@ -45,6 +64,24 @@ export interface RerunTarget {
   readonly buildTest: (kind: RerunKind, number: number) => ClusterTest;
 }
 
+/** A defect of a run, and the entries under `known` that tell it from others with its name. */
+interface NamedDefect {
+  readonly signature: string;
+  /** Those that the suite had during the run. Default: none. */
+  readonly knownThen?: readonly KnownDefect[];
+  /** Those that it has now. Default: none. */
+  readonly knownNow?: readonly KnownDefect[];
+}
+
+/** The failure of a run that stands for a signature. A new one comes before one that was known. */
+export function findFailure(
+  { findings }: Pick<RunSummary, "findings">,
+  { signature, knownThen = [] }: NamedDefect,
+): Failure {
+  const named = findings.filter(({ violation }) => violation.signature === signature);
+  return named.find((failure) => !isKnown(knownThen, failure)) ?? named[0]!;
+}
+
 /**
  * @param resolved the test of the run, with the trials that it has recorded
  * @param run that run, which has a failure with this signature
@@ -52,10 +89,14 @@ export interface RerunTarget {
 export function createTarget(
   resolved: ResolvedTest,
   run: Pick<RunSummary, "findings" | "outline">,
-  signature: string,
+  defect: NamedDefect,
 ): RerunTarget {
   const { test, database } = resolved;
-  const failure = run.findings.find(({ violation }) => violation.signature === signature)!;
+  const { signature, knownThen = [], knownNow = [] } = defect;
+  // The saved reruns name the parts of this failure, so a later entry must not choose another.
+  const failure = findFailure(run, defect);
+  const observed = run.findings.flatMap(listObservations);
+  const sought = describeSought(signature, observed, [knownThen, knownNow]);
 
   // A violation outside of the trials is about the whole run. What counts is what the trials went
   // through, and not what they aimed at.
@@ -69,7 +110,7 @@ export function createTarget(
 
   const smaller = memoize((some: Parts) => proposeSmaller(series, some), { getCacheKey: String });
   const shape: DefectShape = {
-    signature,
+    ...sought,
     foundWith: run.findings.flatMap(({ signatures }) => signatures),
     partCount: parts.length,
     found: findLastTrial(series),
@@ -96,15 +137,44 @@ export function createTarget(
   };
   return {
     shape,
+    observations: selectSought(sought, observed),
     resolved,
     needsMachine: hasLoad(last, "max") || hasLoad(last, "fill"),
     buildTrials,
     buildTest(kind, number) {
       const trials = kind === "power" ? range(shape.turns).map(powerWalk!) : series;
-      const { resolved: built, controls } = buildWrittenTest(resolved, trials, number);
-      return { resolved: built, controls: { ...controls, sought: signature } };
+      return buildWrittenTest(resolved, trials, number);
     },
   };
+}
+
+/**
+ * The target for a version of the store. Until that differs from the one on which reruns have first shown
+ * the defect, they learn in which ways it shows. Afterwards, any other way is a further defect.
+ */
+export function fitToVersion(target: RerunTarget, log: RerunLog, version: Version): RerunTarget {
+  const { shape } = target;
+  const hits = log.reruns.filter((rerun) => shows(shape, rerun));
+  const original = log.versions.find(({ id }) => id === hits[0]?.version);
+  if (original === undefined || looksAlike(original, version)) return target;
+
+  // A baseline must count only what a confirmation looks for. It may be of a later version.
+  const measured = findBaseline(shape, log)?.version ?? original;
+  if (looksAlike(measured, version)) return target;
+
+  const unchanged = log.versions.filter((one) => looksAlike(one, original) || one === measured);
+  const observed = hits
+    .filter((rerun) => unchanged.some(({ id }) => id === rerun.version))
+    .map(listObserved);
+  // The reruns of earlier releases have not kept what they have shown.
+  if (observed.some(({ length }) => length === 0)) return target;
+
+  const all = [...target.observations, ...observed.flatMap((some) => selectSought(shape, some))];
+  const before = uniqWith(
+    all.map(({ kind, place }) => ({ kind, place })),
+    isEqual,
+  );
+  return { ...target, shape: { ...shape, before } };
 }
 
 /** The test of a cluster that can run any part of these trials. The number is added to its seed. */

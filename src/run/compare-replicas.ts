@@ -10,6 +10,7 @@
  * progress (see wait-for.ts). A dump is the whole state of a node, read with one request.
  */
 
+import type { Pattern } from "../../checker/pattern.js";
 import { checkConvergence } from "../../checker/run/convergence.js";
 import type { ReplicaWait, RunEventValues } from "../../checker/run/run-record.js";
 import { shorten } from "../core/exchange-text.js";
@@ -17,7 +18,7 @@ import { AgreementTimeout, REST_MS } from "./agreement-timeout.js";
 import { Comparison } from "./comparison.js";
 import { chooseReplicas, type Replicas } from "./replicas.js";
 import type { Run } from "./run-context.js";
-import { awaitServed, tryReadsAndWrites } from "./serving.js";
+import { awaitServed, listLostWriting, tryReadsAndWrites } from "./serving.js";
 import { chooseProgressTimeout, chooseRecoveryTimeout, SHORT_TIMEOUT_MS } from "./wait-for.js";
 import { checkDisk } from "./watches.js";
 
@@ -130,8 +131,17 @@ class AgreementWait {
       pauseMs: () => this.#choosePause(),
       onParked: () => (this.#isParked = true),
       suspected: "diverged replicas",
+      isKnown: (accepted) => this.#isKnown(accepted),
       explain: () => this.#explain(),
     });
+  }
+
+  /** A wait that ends without any write being served proves a hang, and one with probes a divergence. */
+  #isKnown(accepted: readonly Pattern[]): boolean {
+    const { hasProbed } = this.comparison;
+    const isHung = listLostWriting(this.#run, { node: null, kind: "write" }).length > 0;
+    if (this.#timeout.hasExpectedTime || (isHung && !accepted.includes("no service"))) return false;
+    return hasProbed ? accepted.includes("diverged replicas") : isHung;
   }
 
   findOutcome({ isDone, lost }: Waited): ReplicaWait["outcome"] {
@@ -146,7 +156,7 @@ class AgreementWait {
   /** The event of the history for this wait. The writes that it names as lost are no longer expected. */
   describe(
     outcome: ReplicaWait["outcome"],
-    { waitedMs, load }: Waited,
+    { waitedMs, load, wasShortened }: Waited,
   ): RunEventValues["replicas"] {
     const { clients, tracker, workload } = this.#run;
     const { readers, skipped, source, isLast, expectsConvergence } = this.#replicas;
@@ -155,11 +165,12 @@ class AgreementWait {
     const hasOnlySomeKeys = !isLast || (source === "reads" && tracker.settledKeys.size > 0);
     // The lost writes of registers are found in the history, which shows what each node had seen.
     const needsShortfall = (workload.writesOf ?? workload.mapping) !== undefined;
+    const limit = isStalled && this.#timeout.isRecovering() ? "recovery" : this.#timeout.limit;
     return {
       outcome,
       waitedMs: isStalled ? waitedMs : Math.round(this.#elapsedMs),
       ...load,
-      limit: isStalled && this.#timeout.isRecovering() ? "recovery" : this.#timeout.limit,
+      limit: isStalled && wasShortened ? "shortened" : limit,
       nodes: readers.map(({ node }) => node),
       skipped,
       behind: isStalled ? this.comparison.listBehind() : [],

@@ -5,13 +5,17 @@
 
 import type { History } from "../../checker/history/operation.js";
 import { type JudgeOptions, judgeBeginning } from "../../checker/judge.js";
+import type { Pattern } from "../../checker/pattern.js";
 import { finishSentence, sentenceText } from "../../checker/sentence.js";
 import { findMisses } from "../../checker/staleness/misses.js";
 import type { Time } from "../../nemesis/time.js";
-import { listProvenSignatures } from "../check/proven.js";
+import { listProvenSymptoms } from "../check/proven.js";
 import { listEarlierTraits } from "../diagnosis/earlier-traits.js";
 import { hasTrigger } from "../diagnosis/known-entries.js";
+import { type Observation, observeSymptom } from "../diagnosis/observations.js";
 import { LOST_WRITES, nameSignature, WRONG_ANSWERS } from "../diagnosis/signature.js";
+import { selectSought } from "../diagnosis/sought.js";
+import type { Symptom } from "../diagnosis/symptoms.js";
 import { HistoryTail } from "../directory/history-tail.js";
 import type { HistoryWriter } from "../directory/history-writer.js";
 import type { RunChecks } from "./run-context.js";
@@ -39,6 +43,8 @@ const CHECK_SHARE = 0.1;
 const GROWTH = { inSimulations: 1.1, betweenTrials: 1.5 };
 /** The events that prove a violation by themselves. */
 const PROOFS = ["exit", "logged", "assertion"];
+/** The violations that only the end of a wait proves. */
+const AWAITED: readonly Pattern[] = ["no service", "diverged replicas"];
 
 /** Whether a write was missed and not seen again. Only a read-back tells whether it is late or lost. */
 const mayHideLoss = (history: History, signatures: readonly string[]): boolean =>
@@ -92,16 +98,17 @@ export class LiveCheck implements RunChecks {
     return this.#isReported || this.#check(1, false);
   }
 
-  acceptsHang(): boolean {
+  listAccepted(): readonly Pattern[] {
     const { known = [], sought } = this.#options;
-    const entries = known.filter(
-      ({ defect }) => defect === nameSignature({ pattern: "no service" }),
-    );
-    const soFar = entries.length > 0 && sought === undefined && this.readHistory();
-    if (!soFar) return false;
+    const soFar = known.length > 0 && sought === undefined && this.readHistory();
+    if (!soFar) return [];
 
     const traits = listEarlierTraits(soFar, soFar.events);
-    return entries.some((entry) => hasTrigger(entry, { traits }));
+    return AWAITED.filter((pattern) =>
+      known.some(
+        (entry) => entry.defect === nameSignature({ pattern }) && hasTrigger(entry, { traits }),
+      ),
+    );
   }
 
   accept(signatures: readonly string[]): void {
@@ -166,14 +173,17 @@ export class LiveCheck implements RunChecks {
 
     const early = judgeBeginning(soFar, judging, isSettled);
     const [violation] = early.proven;
-    const signatures = listProvenSignatures(soFar, early);
+    const symptoms = listProvenSymptoms(soFar, early);
+    const signatures = symptoms.map(nameSignature);
     const isOld = signatures.length > 0 && this.#passesOver(signatures);
     if (violation !== undefined && !this.#isFound && !isOld) {
       this.#isFound = true;
       onViolation();
       this.#announce(violation.because);
     }
-    if (isSeeking && signatures.includes(sought)) {
+    const observe = (symptom: Symptom): readonly Observation[] =>
+      observeSymptom(symptom, { history: soFar, verdict: early.verdict });
+    if (isSeeking && selectSought(sought, symptoms.flatMap(observe)).length > 0) {
       this.#hasShownSought = true;
       this.needsLastReadBack = mayHideLoss(soFar, signatures);
       this.#refuted.abort();

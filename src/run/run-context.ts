@@ -6,6 +6,7 @@
 
 import { errorMessage } from "../../checker/base/text.js";
 import type { History } from "../../checker/history/operation.js";
+import type { Pattern } from "../../checker/pattern.js";
 import type { Baseline, RunStarted } from "../../checker/run/run-record.js";
 import { effectsOf } from "../../checker/run/tested.js";
 import type { System, Time, UndoJournal } from "../../nemesis/index.js";
@@ -71,8 +72,8 @@ export interface RunChecks {
   /** Returns the history so far, or null if it cannot be read. */
   readHistory(): History | null;
   hasViolation(): boolean;
-  /** Whether the suite would accept a hang that began now. That of a rerun must be proven all the same. */
-  acceptsHang(): boolean;
+  /** Of the violations that only a wait proves, those that the suite would now accept. A rerun must prove each. */
+  listAccepted(): readonly Pattern[];
   /** From now on, `hasViolation` passes over the defects with these signatures. */
   accept(signatures: readonly string[]): void;
   /** Follows a read-back between two trials. `isSettled`: whether the replicas had come to rest before it. */

@@ -7,6 +7,7 @@ import type { Attend } from "../core/hold.js";
 import type { Measurements, RunObserver } from "../core/observer.js";
 import type { RerunCommand, SuiteTestReference } from "../core/test-spec.js";
 import type { KnownDefect } from "../core/traits.js";
+import type { Sought } from "../diagnosis/sought.js";
 
 export interface RunOptions {
   readonly out: string;
@@ -30,9 +31,9 @@ export interface RunOptions {
   readonly skipsBaseline?: boolean;
   /** End the trials at the first detected violation. The final phase follows as usual. */
   readonly failFast?: boolean;
-  /** The run ends as soon as the defect with this signature has shown. It reads back only if a write may be lost. */
-  readonly sought?: string;
-  /** The defects that its suite accepts. They do not end the run early, but a known hang gets a shorter wait. */
+  /** The run ends as soon as this defect has shown. It reads back only if a write may be lost. */
+  readonly sought?: Sought;
+  /** The defects that its suite accepts. They do not end the run early, but a known hang or divergence gets a shorter wait. */
   readonly known?: readonly KnownDefect[];
   /** What earlier clusters of the same database have shown. Default: nothing. */
   readonly measured?: Measurements;

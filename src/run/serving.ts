@@ -10,6 +10,7 @@
  * are recorded, and kvtest restarts the nodes to find out whether that helps.
  */
 
+import { clamp } from "es-toolkit";
 import { formatDuration } from "../../checker/base/text.js";
 import { isErrorOf } from "../../checker/history/outcome.js";
 import type { Pattern } from "../../checker/pattern.js";
@@ -60,11 +61,23 @@ export interface ServiceWait extends Wait {
   readonly isRecovery?: () => boolean;
   /** The violation that the wait proves if it is in vain. Default: no service. */
   readonly suspected?: Pattern;
+  /** Whether the wait could prove only violations with these patterns. Default: if it is for a recovery. */
+  readonly isKnown?: (accepted: readonly Pattern[]) => boolean;
 }
 
 /** A quick failover does not make a restart any quicker. */
 export const findParkingMs = (failoverMs: number): number =>
   ELECTIONS * Math.max(FAILOVER_MS, failoverMs);
+
+/**
+ * How long a wait that began at this time goes on for a known defect. A longer one mistakes fewer slow
+ * recoveries for that defect, but only the time until a cluster is parked may outlast its search.
+ */
+function findKnownLimit(run: Run, startMs: number): number {
+  const parkingMs = findParkingMs(findFailoverMs(run));
+  const { freeUntilMs = Infinity } = run.current;
+  return clamp(freeUntilMs - startMs, parkingMs, 2 * parkingMs);
+}
 
 /**
  * Waits like `waitFor`, and parks the cluster if nothing progresses for a few failovers. If the wait had
@@ -73,33 +86,35 @@ export const findParkingMs = (failoverMs: number): number =>
 export async function awaitServed(
   run: Run,
   wait: ServiceWait,
-): Promise<Waited & { readonly lost: Lost; readonly load: WaitLoad }> {
+): Promise<
+  Waited & { readonly lost: Lost; readonly load: WaitLoad; readonly wasShortened: boolean }
+> {
   const { time, tracker, history, observer, signal } = run;
   const {
     listLost = () => listLostWriting(run, { node: null, kind: "write" }),
     explain = async () => explainLost(run, await listLost()),
     suspected = "no service",
     isRecovery = () => false,
+    isKnown = (patterns) => isRecovery() && patterns.includes(suspected),
   } = wait;
   const startMs = time.nowMs();
   let quietSinceMs = startMs;
   let isParked = false;
-  let isAccepted = false;
+  let accepted: readonly Pattern[] = [];
   let measureStarvation = (): number | undefined => undefined;
 
-  // The whole limit only tells a hang from a slow recovery. A suite that accepts the hang passes with either.
+  // The whole limit only tells a defect from a slow recovery, and a suite that accepts it passes with either.
+  const isAccepted = (): boolean => isParked && isKnown(accepted);
   const limitMs = (): number =>
-    Math.min(
-      wait.timeoutMs(),
-      isAccepted && isRecovery() ? 2 * findParkingMs(findFailoverMs(run)) : Infinity,
-    );
+    Math.min(wait.timeoutMs(), isAccepted() ? findKnownLimit(run, startMs) : Infinity);
 
   // While its search goes on, a parked cluster can wait at no cost. Only a limit of the user ends that
   // earlier. The longer time is shown from the beginning, so that the limit does not grow.
   const timeoutMs = (): number => {
     const ownMs = limitMs();
     const mayBeParked = isParked || time.nowMs() - startMs < ownMs;
-    const mayGoOn = mayBeParked && isRecovery() && run.test.recoveryTimeoutMs === undefined;
+    const mayGoOn =
+      mayBeParked && isRecovery() && run.test.recoveryTimeoutMs === undefined && !isAccepted();
     return Math.max(ownMs, mayGoOn ? (run.current.freeUntilMs ?? 0) - startMs : 0);
   };
 
@@ -114,22 +129,19 @@ export async function awaitServed(
     if (why === "" || tracker.hasFailed || signal.aborted) return seen;
 
     isParked = true;
-    isAccepted =
-      suspected === "no service" &&
-      run.test.recoveryTimeoutMs === undefined &&
-      run.checks.acceptsHang();
+    if (run.test.recoveryTimeoutMs === undefined) accepted = run.checks.listAccepted();
     history.record("parked", why);
     measureStarvation = await watchStarvation(run);
     wait.onParked?.();
     observer.waiting(suspected, timeoutMs() - (time.nowMs() - startMs));
-    const reason = isAccepted ? " (the suite accepts a hang)" : " (--recovery-timeout)";
-    const flag = isRecovery() ? reason : "";
+    const flag = isRecovery() ? " (--recovery-timeout)" : "";
+    const reason = isAccepted() ? " (the suite accepts this defect)" : flag;
     const longer =
       timeoutMs() > limitMs()
         ? `, but the wait goes on with the test, for ${formatDuration(timeoutMs())} in all`
         : "";
     observer.note(
-      `kvtest: no fault is in effect, but ${why}. The limit is ${formatDuration(limitMs())}${flag}${longer}.`,
+      `kvtest: no fault is in effect, but ${why}. The limit is ${formatDuration(limitMs())}${reason}${longer}.`,
     );
     return seen;
   };
@@ -171,7 +183,7 @@ export async function awaitServed(
   if (lost.length > 0 && !(await isMisrouted(run, lost)) && isOpen()) {
     recordLost(run, { lost, waitedMs, ...load });
   }
-  return { isDone, waitedMs, lost, load };
+  return { isDone, waitedMs, lost, load, wasShortened: isAccepted() };
 }
 
 /** Watches for a moment whether other processes keep the nodes from running. */
@@ -349,7 +361,7 @@ const PAUSE_MS = 200;
 
 /**
  * Restarts all nodes of a cluster that has not recovered, and records whether it serves afterwards.
- * Nothing happens if the verdict is in doubt, or the definition does not allow such a restart.
+ * Nothing happens if the verdict is in doubt, the hang is known, or the definition does not allow such a restart.
  */
 export async function restartIfStuck(run: Run, restart: () => Promise<void>): Promise<void> {
   const { cluster, database, history, signal, tracker } = run;
@@ -361,6 +373,7 @@ export async function restartIfStuck(run: Run, restart: () => Promise<void>): Pr
   const soFar = isAllowed && tracker.hasFailed && !signal.aborted && run.checks.readHistory();
   const record = soFar && readRunRecord(soFar);
   if (!record || record.restarted || checkRecovery(soFar, record)?.status !== "invalid") return;
+  if (run.checks.listAccepted().includes("no service")) return;
 
   const listLost = async () => [...(await askFor(run, "write")), ...(await askFor(run, "read"))];
   let lost = await listLost();

@@ -6,7 +6,7 @@ import { formatStory } from "../diagnosis/story-text.js";
 import { findBaseline } from "../rerun/baseline.js";
 import { readRerunLog } from "../rerun/log-file.js";
 import { chooseFailure, readFoundRun } from "../rerun/rerun-defect.js";
-import { createTarget } from "../rerun/target.js";
+import { createTarget, findFailure } from "../rerun/target.js";
 import type { ClusterTest } from "../search/policy.js";
 
 export interface Replay {
@@ -27,14 +27,15 @@ export async function planReplay(
   like: { readonly dir: string; readonly signature?: string },
 ): Promise<Replay> {
   const { dir } = like;
-  const { found } = await readFoundRun(dir, resolved);
-  const { violation, text } = chooseFailure(found, like);
-  const { signature, title } = violation;
+  const { found, knownThen } = await readFoundRun(dir, resolved);
+  const { signature } = chooseFailure(found, like).violation;
+  const { violation, text } = findFailure(found, { signature, knownThen });
+  const { title } = violation;
   const shown = { signature, title, story: formatStory(text) };
   // A defect may show before the first trial.
   if (resolved.written === null) return { ...shown, buildTest: () => ({ resolved, controls: {} }) };
 
-  const target = createTarget(resolved, found, signature);
+  const target = createTarget(resolved, found, { signature, knownThen });
   const { shape } = target;
   const baseline = findBaseline(shape, readRerunLog(dir, target));
 
@@ -44,9 +45,7 @@ export async function planReplay(
     const parts = stories[Math.floor(attempt / shape.turns) % stories.length]!;
     const written = target.buildTrials({ kind: "count", parts }, attempt % shape.turns);
     const test = target.buildTest("count", attempt);
-    // A run that seeks a defect reverts its faults as soon as it has found it.
-    const controls = { ...test.controls, sought: undefined };
-    return { resolved: { ...test.resolved, written }, controls };
+    return { ...test, resolved: { ...test.resolved, written } };
   };
   return { ...shown, buildTest };
 }

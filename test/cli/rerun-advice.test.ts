@@ -11,11 +11,16 @@ const IN_GATE: DefectInGate = { count: 2, trials: 40, tookMs: 120_000, next: "ru
 const RESOLVED = requireResolved(await requireDatabase("etcd"));
 const HOURS_MS = 170 * 60_000;
 
-function advise(confirmMs: number, isChanged: boolean, inGate: DefectInGate | null = IN_GATE) {
-  const baseline = { hits: 1, reruns: 70, isComplete: false, confirmMs };
+function advise(
+  confirmMs: number,
+  isChanged: boolean,
+  inGate: DefectInGate | null = IN_GATE,
+  reruns = 70,
+) {
+  const baseline = { hits: 1, reruns, isComplete: false, confirmMs };
   const ended = {
     verdict: { baseline, confirmation: isChanged ? {} : null },
-    tally: { counted: 70 },
+    tally: { counted: reruns },
     lacking: isChanged ? { passes: 2080, ms: confirmMs } : null,
     defect: { baseline },
     target: { resolved: RESOLVED },
@@ -44,6 +49,18 @@ test("without the gate that has found it, no figure is made up", () => {
     nextStep: expect.stringContaining("Its line strength says"),
     other: null,
   });
+});
+
+test("one failure in two reruns is not called rare", () => {
+  const confirmMs = 40 * 60_000;
+
+  expect(advise(confirmMs, false, IN_GATE, 2)).toEqual({
+    nextStep: expect.stringMatching(/^Run the same line again before you change the store/),
+    other: null,
+  });
+  expect(advise(confirmMs, true, IN_GATE, 2).nextStep).toContain(
+    "1 of 2 reruns, which are too few",
+  );
 });
 
 test("a short confirmation needs neither", () => {

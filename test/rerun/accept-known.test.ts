@@ -14,7 +14,7 @@ function judge(isConfirmed: boolean, ...failures: readonly (readonly string[])[]
       failures: [{ signature: signature!, title: "", text: {} as StoryText, traits }],
     },
   }));
-  return acceptKnownInReruns(KNOWN, { sought: "changed-data", reruns, isConfirmed });
+  return acceptKnownInReruns(KNOWN, { sought: { signature: "changed-data" }, reruns, isConfirmed });
 }
 
 test("a known defect neither spoils a confirmation, nor makes one", () => {
@@ -36,6 +36,10 @@ test("the defect that is rerun counts, even if it is known", () => {
 
 test("a failure that was not recorded is not accepted", () => {
   const reruns = [{ result: "failed" as const }];
-  const { status } = acceptKnownInReruns(KNOWN, { sought: "hang", reruns, isConfirmed: true });
+  const { status } = acceptKnownInReruns(KNOWN, {
+    sought: { signature: "hang" },
+    reruns,
+    isConfirmed: true,
+  });
   expect(status).toBe("invalid");
 });

@@ -48,7 +48,11 @@ const vary = ({ tests }: Suite, options: GivenOptions): ResolvedTest =>
 /** Keeps the last trial of this test, as if it had failed. */
 function keep(suite: Suite, resolved = vary(suite, { faults: WALK }), log = NO_RERUNS): string {
   const written = createPlan(resolved).known.slice(-1);
-  return keepWalk(createTarget({ ...resolved, written }, FAILED, "lost-writes"), log, suite);
+  return keepWalk(
+    createTarget({ ...resolved, written }, FAILED, { signature: "lost-writes" }),
+    log,
+    suite,
+  );
 }
 
 const describeTest = ({

@@ -24,7 +24,7 @@ export function leaveAlone(
   const checks: RunChecks = {
     refuted: signal,
     needsLastReadBack: true,
-    acceptsHang: () => false,
+    listAccepted: () => [],
     hasShownKnown: false,
     readHistory,
     hasViolation: () => false,

@@ -148,7 +148,7 @@ test.each<[string, KnownDefect, RegExp]>([
   [
     "is short if the suite accepts that hang",
     { defect: "hang" },
-    /12\ss \(the suite accepts a hang\)/,
+    /6\.00\ss \(the suite accepts this defect\)/,
   ],
   ["is whole if the known one needs a restart", { defect: "hang", trigger: "restart" }, /36\ss/],
 ])("the wait for a store that hangs without a fault %s", async (_, entry, limit) => {
@@ -157,6 +157,26 @@ test.each<[string, KnownDefect, RegExp]>([
   expect(failed).toContain("recovered");
   expect(notes[0]).toMatch(limit);
   expect(endedAt < 36).toBe(entry.trigger === undefined);
+});
+
+test.each([
+  [60_000, /limit is 12\ss \(the suite accepts this defect\)\.$/],
+  [0, /limit is 6\.00\ss \(the suite accepts this defect\)\.$/],
+])("a known hang does not hold up a search that has %d ms left", async (searchMs, limit) => {
+  const known = [{ defect: "hang" }];
+  const { failed, notes, endedAt, state } = await testStore(() => true, { known, searchMs });
+
+  expect(failed).toContain("recovered");
+  expect(notes).toEqual([expect.stringMatching(limit)]);
+  expect(endedAt).toBeLessThan(searchMs === 0 ? 12 : 18);
+  expect(state.isRestarted).toBe(false);
+});
+
+test("a known divergence does not shorten the wait for a hang", async () => {
+  const known = [{ defect: "diverged-replicas" }];
+  const { status } = await testStore(({ seconds }) => seconds < 25, { known });
+
+  expect(status).toBe("valid");
 });
 
 test("if the clients follow the leader, the user still hears what each node replies", async () => {

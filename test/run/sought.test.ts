@@ -42,6 +42,26 @@ test.each(["diverged-replicas", "lost-writes", undefined])(
   },
 );
 
+test.each([
+  ["diverged-replicas", undefined, true],
+  ["diverged-replicas", "restart", false],
+  ["hang", undefined, false],
+])(
+  "with a known %s (trigger: %s), it is %s that this wait is short",
+  async (defect, trigger, isShort) => {
+    const { violations, run } = await runMirror(
+      KEEPS_WRITES,
+      { smokeTest: false },
+      { workload: "unique-register", expect: "converges" },
+      [WALK],
+      { known: [{ defect, trigger }] },
+    );
+
+    expect(violations.map(({ violation }) => violation.signature)).toEqual(["diverged-replicas"]);
+    expect(run.at(-1)!.time / 1e9 < 30).toBe(isShort);
+  },
+);
+
 test("a rerun of lost writes keeps them, although it leaves out the last read-back", async () => {
   const { violations, run } = await runMirror(
     { isInMemory: true },

@@ -71,7 +71,10 @@ export async function runMirror(
   fields: object,
   options: GivenOptions,
   trials?: readonly Trial[],
-  circumstances: Pick<Circumstances, "sought" | "workload" | "observer" | "pickTrial"> = {},
+  circumstances: Pick<
+    Circumstances,
+    "sought" | "known" | "workload" | "observer" | "pickTrial"
+  > = {},
 ) {
   const { repairMs = 0, hasDump = true, isInMemory, dropsMixed, onRemove } = mirror;
   const nodes = ["n1", "n2", "n3"].map(

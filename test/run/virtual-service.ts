@@ -192,7 +192,7 @@ export async function runService(
     {
       out,
       failFast,
-      sought,
+      sought: sought === undefined ? undefined : { signature: sought },
       known,
       measured,
       mayLackEffects: pickTrial !== undefined,

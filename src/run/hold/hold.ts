@@ -10,11 +10,12 @@ import { type History, isDump, isProbe } from "../../../checker/history/operatio
 import { type JudgeOptions, judgeBeginning, judgeHistory } from "../../../checker/judge.js";
 import { readRunRecord } from "../../../checker/run/run-record.js";
 import type { Time } from "../../../nemesis/index.js";
-import { listProvenSignatures } from "../../check/proven.js";
+import { listProvenSymptoms } from "../../check/proven.js";
 import { overrideClient } from "../../core/client.js";
 import type { ClusterClients } from "../../core/database.js";
 import type { Attend, HoldOrder, HoldStop } from "../../core/hold.js";
 import type { Trial } from "../../core/trial.js";
+import { nameSignature } from "../../diagnosis/signature.js";
 import { formatStory, tellStory } from "../../diagnosis/story-text.js";
 import { diagnose } from "../../diagnosis/violations.js";
 import type { EndableFaults, Run, RunHold } from "../run-context.js";
@@ -166,7 +167,8 @@ export class Hold implements RunHold {
     if (!history) return null;
     const { signature } = this.#order;
     const early = isFinal ? null : judgeBeginning(history, this.#judging, false);
-    if (early !== null && !listProvenSignatures(history, early).includes(signature)) return null;
+    const proven = early && listProvenSymptoms(history, early).map(nameSignature);
+    if (proven !== null && !proven.includes(signature)) return null;
 
     const verdict = early?.verdict ?? judgeHistory(history, this.#judging);
     const found = diagnose({ history, verdict, config: run.test }).violations.find(
