@@ -7,7 +7,7 @@ import { FAULT_KINDS } from "../../nemesis/fault-kinds.js";
 import { stopsNodes } from "../../nemesis/schedule/draw-faults.js";
 import { FAILED_SYNC, POWER_FAILURE, SLOW_DISK } from "./trial.js";
 
-const RESTART = "restart";
+export const RESTART = "restart";
 /** Two writes of one key were open at the same time, and both succeeded. */
 export const COMPETING_CLIENTS = "competing-clients";
 /** A node was away for ten seconds. */

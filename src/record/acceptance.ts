@@ -2,7 +2,7 @@
 
 import { maxBy, uniq } from "es-toolkit";
 import { formatList } from "../../checker/base/text.js";
-import { describeTrait, type KnownDefect } from "../core/traits.js";
+import { describeTrait, type KnownDefect, RESTART } from "../core/traits.js";
 import type { Defect, Failure } from "../diagnosis/defects.js";
 import {
   addEntries,
@@ -12,6 +12,7 @@ import {
   listExcesses,
 } from "../diagnosis/known-entries.js";
 import type { Observation } from "../diagnosis/observations.js";
+import { LOST_WRITES } from "../diagnosis/signature.js";
 import { listObservations, listUnaccepted } from "./known.js";
 
 interface NewFailures {
@@ -32,14 +33,15 @@ export function compareWithKnown(
   const sharedTrigger = [...known.filter(({ defect }) => defect === name), ...known]
     .flatMap((entry) => entry.trigger ?? [])
     .find((trait) => unaccepted.every(({ traits }) => traits.includes(trait)));
-  const chosen = { trigger: trigger ?? sharedTrigger };
+  const ofName = repeated.flatMap(listObservations).filter((seen) => seen.signature === name);
+  const chosen = {
+    trigger: trigger ?? sharedTrigger ?? presumeRestart(known, name, [...unaccepted, ...ofName]),
+  };
   const write = (seen: Observation): KnownDefect =>
     createEntry(seen, hasTrigger(chosen, seen) ? chosen.trigger : undefined);
 
   // A rerun may show the same bug in another way. But it must not take the trigger from the entry.
-  const ofReruns = repeated
-    .flatMap(listObservations)
-    .filter((seen) => seen.signature === name && hasTrigger(chosen, seen));
+  const ofReruns = ofName.filter((seen) => hasTrigger(chosen, seen));
   const shown = [...unaccepted, ...ofReruns];
   // An implied kind with the name of the defect may show alone in the next gate.
   const isOwn = (seen: Observation): boolean =>
@@ -54,6 +56,23 @@ export function compareWithKnown(
     sharedTrigger: trigger === undefined ? sharedTrigger : undefined,
     novelty: describeNovelty(known, name, unaccepted),
   };
+}
+
+/** No kind and no place tells two bugs with one of these names apart. */
+const PLAIN_NAMES = [LOST_WRITES, "diverged-replicas", "hang"];
+
+/**
+ * A short gate has too few walks to prove a trigger. If it has seen a loss only after restarts, its entry
+ * must still not accept one without any. Should the restarts have been chance, that costs one red gate.
+ */
+function presumeRestart(
+  known: readonly KnownDefect[],
+  name: string,
+  observations: readonly Observation[],
+): string | undefined {
+  const isFirstEntry = PLAIN_NAMES.includes(name) && known.every(({ defect }) => defect !== name);
+  const own = observations.filter(({ signature }) => signature === name);
+  return isFirstEntry && own.every(({ traits }) => traits.includes(RESTART)) ? RESTART : undefined;
 }
 
 /** Says why no entry with its name accepts the defect. Returns undefined if there is no such entry. */

@@ -266,6 +266,14 @@ test.each([
   expect(gate(accept(other), [tangled]).status).toBe("invalid");
 });
 
+test("a loss that has shown only after restarts is accepted only after one, however few walks there were", () => {
+  const early = { ...lose(2), needsRestart: false };
+  const known = readEntries(formatLine(gate([], [lose(2)])));
+
+  expect([lose(2), early].map((bug) => gate(known, [bug]).status)).toEqual(["valid", "invalid"]);
+  expect(formatLine(gate([], [lose(2)], [early]))).not.toContain("trigger");
+});
+
 test("a new violation that follows a known loss has its own name and story", () => {
   const { defects } = gate(accept(lose(2)), [lose(2), { ...BLIND, needsRestart: true }]);
 
