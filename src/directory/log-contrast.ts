@@ -24,9 +24,9 @@ export type LogForms = readonly string[];
 export const listLogForms = (dir: string, untilMs?: number): LogForms =>
   [...readForms(dir, untilMs).keys()].map(digestForm);
 
-/** The first few lines of the run in `dir` whose forms all `failed` runs have, and none of the `others`. */
+/** The first few lines of one run, up to a time, whose forms all `failed` runs have, and none of the `others`. */
 export function listHints(
-  dir: string,
+  { dir, untilMs }: { readonly dir: string; readonly untilMs?: number },
   failed: readonly LogForms[],
   others: readonly LogForms[],
 ): readonly NewLine[] {
@@ -34,7 +34,7 @@ export function listHints(
   const ofFailed = failed.map((forms) => new Set(forms));
   const isHint = (digest: string): boolean =>
     !usual.has(digest) && ofFailed.every((forms) => forms.has(digest));
-  return [...readForms(dir)]
+  return [...readForms(dir, untilMs)]
     .filter(([form]) => isHint(digestForm(form)))
     .slice(0, HINTS_MAX)
     .map(([, line]) => ({ ...line, text: hideSecrets(line.text) }));

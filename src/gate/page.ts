@@ -5,7 +5,7 @@ import { uniqBy } from "es-toolkit";
 import { errorMessage, formatCount, formatDuration } from "../../checker/base/text.js";
 import type { Validity } from "../../checker/verdict.js";
 import type { RunObserver } from "../core/observer.js";
-import { labelDefect } from "../diagnosis/defects.js";
+import { labelDefect, nameDefect } from "../diagnosis/defects.js";
 import { capitalize, formatList } from "../diagnosis/format.js";
 import { writeFileAtomically } from "../directory/create-run.js";
 import { createPagesAbove, listPagesAbove } from "../directory/page-links.js";
@@ -146,6 +146,11 @@ function summarizeSuite(suite: FinishedSuite): PageSummary {
   ];
 
   const [worst] = sortResults(results);
+  const known = results
+    .flatMap(({ attempts }) => attempts.at(-1)!.outline?.known ?? [])
+    .filter(({ count }) => count > 0)
+    .map(({ defect, trigger }) => nameDefect(defect, trigger));
+  const ofKnown = known.length === 0 ? "" : ` Known: ${formatList([...new Set(known)])}.`;
   const reason =
     worst && worst.outcome !== "pass"
       ? `${worst.name}: ${describeResult(worst)}.`
@@ -165,7 +170,7 @@ function summarizeSuite(suite: FinishedSuite): PageSummary {
     title: counts
       .flatMap(({ count, label }) => (count === 0 ? [] : `${count} ${label}`))
       .join(", "),
-    because: interrupted ? missing : reason,
+    because: interrupted ? missing : reason + ofKnown,
   };
 }
 

@@ -73,8 +73,13 @@ ${sortBy(sections, [rank]).map((section) => renderSection(section, test))}`;
 
 function renderSection(section: Section, test: ShownTest): Content {
   switch (section.kind) {
-    case "answers":
-      return html`<dl class="answers">${section.scorecard.map((score) => renderAnswer(score, section))}</dl>`;
+    case "answers": {
+      const { origins = {} } = test.result.attempts.at(-1)!.outline ?? {};
+      const answers = section.scorecard.map((score) =>
+        renderAnswer(score, section, origins[score.name] === "known"),
+      );
+      return html`<dl class="answers">${answers}</dl>`;
+    }
     case "defects":
       return section.defects.map((defect, place) => renderDefect(defect, place, test));
     case "known":
@@ -122,12 +127,14 @@ function describeEffort(test: ShownTest): Html {
 const renderReason = (texts: readonly string[]): Html =>
   html`<div class="reason">${texts.map((text) => html`<p>${renderProse(text)}</p>`)}</div>`;
 
+/** @param isAccepted whether only known defects have refuted it. Red is kept for what fails the gate. */
 function renderAnswer(
   score: Score,
   { verdict, scorecard }: Extract<Section, { kind: "answers" }>,
+  isAccepted: boolean,
 ): Html {
   const { name, status, answer } = score;
-  return html`<div><dt>${renderVerdictIcon(status)}${name}</dt><dd class="answer ${status}">${answer}</dd><dd class="note">${explainScore(score, verdict, scorecard)}</dd></div>`;
+  return html`<div${isAccepted ? html` class="accepted"` : null}><dt>${renderVerdictIcon(status)}${name}</dt><dd class="answer ${status}">${answer}</dd><dd class="note">${explainScore(score, verdict, scorecard)}</dd></div>`;
 }
 
 function renderDefect(defect: ShownDefect, place: number, test: ShownTest): Html {

@@ -45,7 +45,7 @@ export function explainDefect(
     const failure = cluster.failures.find((one) => one.signature === signature);
     return failure ? { ...failure, cluster } : [];
   });
-  const { title, text, cluster } = sortBy(failed, [
+  const { title, text, cluster, seenMs } = sortBy(failed, [
     (one) => Number(telling?.includes(one.cluster.dir) === false),
     (one) => Number(one.cluster.dir === null),
     (one) => measureStory(one.text),
@@ -63,7 +63,7 @@ export function explainDefect(
   const ofFailed = failed.map((one) => readForms(one.cluster, one.seenMs));
   const without = clusters.filter((one) => !failed.some((own) => own.cluster === one));
   const lines = listHints(
-    dir,
+    { dir, untilMs: seenMs },
     ofFailed,
     [...without, ...others].map((one) => readForms(one)),
   );
