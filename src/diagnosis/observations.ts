@@ -78,7 +78,7 @@ export const OLD_VALUES: readonly string[] = [
 
 /** What a symptom brings with it even on other keys, such as those whose lost write was overwritten. */
 const IMPLIED: { readonly [pattern in Pattern]?: readonly string[] } = {
-  "lost write": OLD_VALUES,
+  "lost write": [...OLD_VALUES, "diverged replicas"],
   "diverged replicas": OLD_VALUES,
   "stale read": OLD_VALUES,
   "changed data": ["value never written"],

@@ -138,10 +138,14 @@ class AgreementWait {
 
   /** A wait that ends without any write being served proves a hang, and one with probes a divergence. */
   #isKnown(accepted: readonly Pattern[]): boolean {
-    const { hasProbed } = this.comparison;
+    const { comparison } = this;
     const isHung = listLostWriting(this.#run, { node: null, kind: "write" }).length > 0;
     if (this.#timeout.hasExpectedTime || (isHung && !accepted.includes("no service"))) return false;
-    return hasProbed ? accepted.includes("diverged replicas") : isHung;
+    if (!comparison.hasProbed) return isHung;
+
+    // A divergence counts as a part of the known loss that it comes with.
+    const isDamaged = comparison.lacksWrites() || this.#run.agreement.hasDiverged;
+    return accepted.includes("diverged replicas") || (isDamaged && accepted.includes("lost write"));
   }
 
   findOutcome({ isDone, lost }: Waited): ReplicaWait["outcome"] {

@@ -44,7 +44,7 @@ const GROWTH = { inSimulations: 1.1, betweenTrials: 1.5 };
 /** The events that prove a violation by themselves. */
 const PROOFS = ["exit", "logged", "assertion"];
 /** The violations that only the end of a wait proves. */
-const AWAITED: readonly Pattern[] = ["no service", "diverged replicas"];
+const AWAITED: readonly Pattern[] = ["no service", "diverged replicas", "lost write"];
 
 /** Whether a write was missed and not seen again. Only a read-back tells whether it is late or lost. */
 const mayHideLoss = (history: History, signatures: readonly string[]): boolean =>

@@ -4,6 +4,7 @@ import { expect, test } from "vitest";
 import type { Json } from "../../checker/base/json.js";
 import type { NodeExit } from "../../checker/run/run-record.js";
 import type { Trial } from "../../src/core/trial.js";
+import { selectUnaccepted } from "../../src/diagnosis/known-entries.js";
 import { inject, REVERT_ALL, wait } from "../../src/plan/cast.js";
 import { readRecordedHistory } from "../directory/recorded-history.js";
 import { CALM, WALK } from "./ailing-store.js";
@@ -61,6 +62,24 @@ test.each([
     expect(run.at(-1)!.time / 1e9 < 30).toBe(isShort);
   },
 );
+
+test("nodes that differ after a known loss get the short wait, and are a part of that defect", async () => {
+  const restart = [inject({ f: "kill", who: ["n1"] }), REVERT_ALL];
+  const known = [{ defect: "lost-writes" }];
+  const { violations, run } = await runMirror(
+    { ...KEEPS_WRITES, isInMemory: true, repairMs: null },
+    { smokeTest: false },
+    { workload: "unique-register", expect: "converges,durable" },
+    [{ ...WALK, actions: [...WALK.actions, ...restart] }],
+    { known },
+  );
+
+  expect(violations.map(({ signatures }) => signatures)).toEqual([
+    ["lost-writes", "diverged-replicas"],
+  ]);
+  expect(selectUnaccepted(known, violations[0]!.observed!.observations)).toEqual([]);
+  expect(run.at(-1)!.time / 1e9).toBeLessThan(30);
+});
 
 test("a rerun of lost writes keeps them, although it leaves out the last read-back", async () => {
   const { violations, run } = await runMirror(
