@@ -1,6 +1,6 @@
 /**
- * Gives a violation of registers its kind where no pattern fits its proof. As `no order`, it would be new
- * to a suite that accepts its bug, and an entry for it would accept any other. Pure.
+ * Says of which kind a violation of registers is where its pattern leaves that open. As `no order`, it
+ * would be new to a suite that accepts its bug. Pure.
  */
 
 import { checkLinearizable } from "../../checker/check-linearizable.js";
@@ -11,29 +11,63 @@ import { valueWritten } from "../../checker/model/register.js";
 import type { Pattern } from "../../checker/pattern.js";
 import type { Evidence, Occurrence, Symptom } from "./symptoms.js";
 
+export interface Kind {
+  /** Its pattern, such as `stale read`. */
+  readonly kind: string;
+  /** If its proof leaves open which operation is wrong: the kinds whose bugs may show so too. */
+  readonly mayBe?: readonly string[];
+}
+
+export const isAmongKinds = ({ kind, mayBe = [] }: Kind, kinds: readonly string[]): boolean =>
+  [kind, ...mayBe].some((one) => kinds.includes(one));
+
+/** Leaves out those that may be of the kind of another one. They are no sign of a further bug. */
+export function leaveOutExplained<T extends Kind>(all: readonly T[]): readonly T[] {
+  const certain = all.filter(({ mayBe }) => mayBe === undefined).map(({ kind }) => kind);
+  return all.filter(({ mayBe = [] }) => !mayBe.some((kind) => certain.includes(kind)));
+}
+
+/** The kinds of violation in which a read returns a value that was overwritten. */
+export const OLD_VALUES: readonly string[] = [
+  "stale read",
+  "new-old inversion",
+  "conflicting reads",
+] satisfies readonly Pattern[];
+
+/** Those in which a compare-and-set succeeds although its condition does not hold. */
+const BROKEN_CONDITIONS: readonly Pattern[] = ["stale cas", "lost update"];
+
 /**
  * If the proof has no order even when each compare-and-set is taken for a plain write, then in every order
- * some read returns an overwritten value. Otherwise the condition of a compare-and-set is what fails.
+ * some read returns an overwritten value. If it has no read, a condition is broken. Otherwise either may
+ * be to blame, and so may an old read in the proof of a wrong refusal.
  */
 export function findKind(
   { pattern, checker }: Symptom,
   occurrence: Occurrence,
   { history, verdict }: Pick<Evidence, "history" | "verdict">,
-): Pattern {
+): Kind {
   const isOfRegisters = checker === "linearizable" && hasCheckedRegisters(verdict.verdicts);
-  if (pattern !== "no order" || !isOfRegisters || occurrence.key === null) return pattern;
+  const isOpen = pattern === "no order" || pattern === "wrong refusal";
+  if (!isOpen || !isOfRegisters || occurrence.key === null) return { kind: pattern };
 
   // A proof that has a span is too long to be shown whole.
   const { operations, span } = occurrence.show();
-  if (span !== undefined) return pattern;
+  if (span !== undefined) return { kind: pattern };
 
   const proof = operations
     .toSorted((a, b) => a - b)
     .flatMap((event) => findOperation(history, event) ?? []);
-  const hasNoOrder = (some: readonly Operation[]): boolean =>
-    checkLinearizable(withOperations(history, some), { explain: false }).status === "invalid";
-  if (hasNoOrder(proof.map(dropCondition))) return "stale read";
-  return hasNoOrder(proof) ? "stale cas" : pattern;
+  const hasRead = proof.some(({ f }) => f === "read");
+  if (pattern === "wrong refusal") {
+    return hasRead ? { kind: pattern, mayBe: OLD_VALUES } : { kind: pattern };
+  }
+  if (!hasRead) return { kind: "stale cas" };
+
+  const asWrites = withOperations(history, proof.map(dropCondition));
+  return checkLinearizable(asWrites, { explain: false }).status === "invalid"
+    ? { kind: "stale read" }
+    : { kind: pattern, mayBe: [...OLD_VALUES, ...BROKEN_CONDITIONS] };
 }
 
 function dropCondition(op: Operation): Operation {

@@ -6,6 +6,7 @@
 import { union } from "es-toolkit";
 import { formatCount, formatList, formatNumber } from "../../checker/base/text.js";
 import { describeTrait, type KnownDefect } from "../core/traits.js";
+import { isAmongKinds, leaveOutExplained } from "./kinds.js";
 import type { Observation } from "./observations.js";
 import { hasSeveralKinds, isCrash, LOST_WRITES } from "./signature.js";
 
@@ -36,11 +37,12 @@ export function selectUnaccepted(
 /** In what an observation goes beyond an entry with its name, whatever the trigger of that is. */
 export function listExcesses(
   { kinds, places, maxLost = Infinity }: KnownDefect,
-  { kind, place, lost = 0 }: Observation,
+  seen: Observation,
 ): readonly string[] {
+  const { kind, place, lost = 0 } = seen;
   const isElsewhere = places !== undefined && !places.some((one) => one === place);
   return [
-    ...(kinds === undefined || kinds.includes(kind) ? [] : [`as ${kind}`]),
+    ...(kinds === undefined || isAmongKinds(seen, kinds) ? [] : [`as ${kind}`]),
     ...(isElsewhere ? [`in ${place ?? "a place that was not recorded"}`] : []),
     ...(lost > maxLost ? [`with ${formatCount(lost, "write")} lost at once`] : []),
   ];
@@ -121,7 +123,9 @@ export function narrowEntry(
   entry: KnownDefect,
   accepted: readonly Observation[],
 ): KnownDefect | undefined {
-  const [seen] = joinEntries(accepted.map((one) => createEntry(one, entry.trigger)));
+  const [seen] = joinEntries(
+    leaveOutExplained(accepted).map((one) => createEntry(one, entry.trigger)),
+  );
   if (seen === undefined) return undefined;
 
   const { kinds = seen.kinds, places = seen.places, maxLost = seen.maxLost } = entry;

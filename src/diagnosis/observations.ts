@@ -3,22 +3,20 @@
  * bugs also have one signature, so a suite accepts observations, and not names. Pure.
  */
 
-import { uniq } from "es-toolkit";
+import { isEqual, uniq, uniqWith } from "es-toolkit";
 import type { Pattern } from "../../checker/pattern.js";
 import { locateCrash, NO_PLACE } from "../../checker/run/crash-place.js";
 import { readRunRecord } from "../../checker/run/run-record.js";
 import { findEventMs, listEarlierTraits } from "./earlier-traits.js";
-import { findKind } from "./kinds.js";
+import { findKind, isAmongKinds, type Kind, OLD_VALUES } from "./kinds.js";
 import { countLostAtOnce } from "./loss-extent.js";
 import { findSignature, LOST_WRITES } from "./signature.js";
 import type { Evidence, Occurrence, Symptom } from "./symptoms.js";
 
 /** One way in which a failure has shown. */
-export interface Observation {
+export interface Observation extends Kind {
   /** The signature of its kind. */
   readonly signature: string;
-  /** Its pattern, such as `stale read`. */
-  readonly kind: string;
   /** For a crash: the first frames of the store's own code. */
   readonly place?: string;
   /** For a loss that was counted: the most writes that were lost at once. */
@@ -64,17 +62,10 @@ export function observeEffects(
   return effects.map((effect) => {
     const isOnSameKeys = effect.occurrences.every(({ key }) => key !== null && keys.has(key));
     return observeSymptom(effect, judged).map((seen) =>
-      isOnSameKeys || impliedKinds.includes(seen.kind) ? { ...seen, isImplied: true } : seen,
+      isOnSameKeys || isAmongKinds(seen, impliedKinds) ? { ...seen, isImplied: true } : seen,
     );
   });
 }
-
-/** The kinds of violation in which a read returns a value that was overwritten. */
-export const OLD_VALUES: readonly string[] = [
-  "stale read",
-  "new-old inversion",
-  "conflicting reads",
-] satisfies readonly Pattern[];
 
 /** What a symptom brings with it even on other keys, such as those whose lost write was overwritten. */
 const IMPLIED: { readonly [pattern in Pattern]?: readonly string[] } = {
@@ -111,11 +102,11 @@ export function observeSymptom(symptom: Symptom, judged: Judged): readonly Obser
   const isCounted = signature === LOST_WRITES && lostWrites !== null && lostWrites.count > 0;
   const lost = isCounted ? countLostAtOnce(history, lostWrites) : undefined;
   const kinds = occurrences.map((one) => findKind(symptom, one, judged));
-  return uniq(kinds).map((kind) => ({
+  return uniqWith(kinds, isEqual).map((kind) => ({
     signature,
-    kind,
+    ...kind,
     lost,
-    traits: listTraits(occurrences.filter((_, i) => kinds[i] === kind)),
+    traits: listTraits(occurrences.filter((_, i) => isEqual(kinds[i], kind))),
   }));
 }
 

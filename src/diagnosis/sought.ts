@@ -4,8 +4,11 @@
  */
 
 import type { KnownDefect } from "../core/traits.js";
+import { isAmongKinds, leaveOutExplained, OLD_VALUES } from "./kinds.js";
 import { accepts, selectUnaccepted } from "./known-entries.js";
-import { type Observation, OLD_VALUES } from "./observations.js";
+import type { Observation } from "./observations.js";
+
+type Form = Pick<Observation, "kind" | "mayBe" | "place">;
 
 export interface Sought {
   readonly signature: string;
@@ -15,7 +18,7 @@ export interface Sought {
    * What it has shown before the store was changed. Another kind or place is then a further defect.
    * Default: the store is unchanged, so each may be a symptom of the same bug.
    */
-  readonly before?: readonly Pick<Observation, "kind" | "place">[];
+  readonly before?: readonly Form[];
 }
 
 /**
@@ -27,7 +30,9 @@ export function describeSought(
   observations: readonly Observation[],
   lists: readonly (readonly KnownDefect[])[],
 ): Sought {
-  let own = observations.filter((seen) => seen.signature === signature && !seen.isImplied);
+  let own = leaveOutExplained(observations).filter(
+    (seen) => seen.signature === signature && !seen.isImplied,
+  );
   for (const known of lists) {
     const unaccepted = selectUnaccepted(known, own);
     if (unaccepted.length > 0) own = [...unaccepted];
@@ -41,12 +46,12 @@ export const selectSought = (
   { signature, others = [], before }: Sought,
   observations: readonly Observation[],
 ): readonly Observation[] =>
-  selectUnaccepted(others, observations).filter(
+  selectUnaccepted(others, leaveOutExplained(observations)).filter(
     (seen) => seen.signature === signature && (before?.some((one) => isAlike(one, seen)) ?? true),
   );
 
 /** Half a fix of old reads may leave only those that go back in time, so all their kinds are alike. */
-function isAlike(a: Pick<Observation, "kind" | "place">, b: Observation): boolean {
-  const areOldValues = [a, b].every(({ kind }) => OLD_VALUES.includes(kind));
-  return areOldValues || (a.kind === b.kind && a.place === b.place);
+function isAlike(earlier: Form, { kind, place }: Observation): boolean {
+  const kinds = OLD_VALUES.includes(kind) ? OLD_VALUES : [kind];
+  return isAmongKinds(earlier, kinds) && earlier.place === place;
 }

@@ -4,6 +4,7 @@ import { maxBy, uniq } from "es-toolkit";
 import { formatList } from "../../checker/base/text.js";
 import { describeTrait, type KnownDefect, RESTART } from "../core/traits.js";
 import type { Defect, Failure } from "../diagnosis/defects.js";
+import { leaveOutExplained } from "../diagnosis/kinds.js";
 import {
   addEntries,
   createEntry,
@@ -46,7 +47,7 @@ export function compareWithKnown(
   // An implied kind with the name of the defect may show alone in the next gate.
   const isOwn = (seen: Observation): boolean =>
     !seen.isImplied || (seen.signature === name && hasTrigger(chosen, seen));
-  const own = shown.filter(isOwn).map(write);
+  const own = leaveOutExplained(shown.filter(isOwn)).map(write);
 
   // What else a violation implies needs an entry only if it came before the trigger.
   const widened = addEntries(known, own);
@@ -84,7 +85,7 @@ function describeNovelty(
   const namesakes = known.filter(({ defect }) => defect === name);
   if (namesakes.length === 0) return undefined;
 
-  const own = unaccepted.filter(({ isImplied }) => !isImplied);
+  const own = leaveOutExplained(unaccepted).filter(({ isImplied }) => !isImplied);
   const largest = maxBy(own, ({ lost = 0 }) => lost)?.lost;
   const ways = (own.length > 0 ? own : unaccepted).flatMap((seen) => {
     const entry = namesakes.find((one) => hasTrigger(one, seen));

@@ -57,14 +57,17 @@ export function countKnown(
     const shown = runs
       .map(({ dir, findings }) => ({
         dir,
+        hasNew: findings.some((one) => !isKnown(known, one)),
         failures: findings.filter((one) => listAccepted(one).length > 0),
       }))
       .filter(({ failures }) => failures.length > 0);
     // Only a run that has a defect of this name can be rerun for it, or give its walk.
-    const telling = shown.find(
+    const named = shown.filter(
       ({ dir, failures }) =>
         dir !== null && failures.some(({ violation }) => violation.signature === entry.defect),
     );
+    // Of a run that has a new defect with this name too, that one would be taken.
+    const telling = named.find(({ hasNew }) => !hasNew) ?? named[0];
     return {
       ...entry,
       count: shown.reduce((sum, { failures }) => sum + countTrials(failures), 0),

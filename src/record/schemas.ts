@@ -31,6 +31,7 @@ export const observationsSchema = z
     z.object({
       signature: z.string(),
       kind: z.string(),
+      mayBe: z.array(z.string()).readonly().optional(),
       place: z.string().optional(),
       lost: count.optional(),
       traits: texts,

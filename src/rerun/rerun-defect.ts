@@ -25,6 +25,7 @@ import {
   listDistinct,
 } from "../diagnosis/defects.js";
 import { escapeInvisible } from "../diagnosis/format.js";
+import { leaveOutExplained } from "../diagnosis/kinds.js";
 import { selectUnaccepted } from "../diagnosis/known-entries.js";
 import type { Observation } from "../diagnosis/observations.js";
 import { abbreviateList } from "../diagnosis/outline.js";
@@ -379,8 +380,7 @@ function explainDefects(
   const telling = unaccepted.find(({ dir }) => dir !== null);
   if (telling === undefined) return { defect, further };
 
-  const ways = unaccepted
-    .flatMap(listNew)
+  const ways = leaveOutExplained(unaccepted.flatMap(listNew))
     .filter(({ isImplied }) => !isImplied)
     .map(({ kind, place }) => (place === undefined ? `as ${kind}` : `in ${place}`));
   const namesake = createDefect({

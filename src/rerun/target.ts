@@ -19,6 +19,7 @@ import {
   type Trial,
 } from "../core/trial.js";
 import type { Failure } from "../diagnosis/defects.js";
+import { leaveOutExplained } from "../diagnosis/kinds.js";
 import type { Observation } from "../diagnosis/observations.js";
 import { describeSought, selectSought } from "../diagnosis/sought.js";
 import { createCast, USUAL_LOAD } from "../plan/cast.js";
@@ -171,7 +172,7 @@ export function fitToVersion(target: RerunTarget, log: RerunLog, version: Versio
 
   const all = [...target.observations, ...observed.flatMap((some) => selectSought(shape, some))];
   const before = uniqWith(
-    all.map(({ kind, place }) => ({ kind, place })),
+    leaveOutExplained(all).map(({ kind, mayBe, place }) => ({ kind, mayBe, place })),
     isEqual,
   );
   return { ...target, shape: { ...shape, before } };

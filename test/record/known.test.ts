@@ -255,15 +255,21 @@ test.each([
   ]);
 });
 
-test.each([
-  ["tangled reads", OLD, BLIND],
-  ["tangled cas", BLIND, OLD],
-] as const)("%s that no pattern fits are of the kind that is to blame", (does, same, other) => {
-  const tangled = { ...OLD, does };
+const TANGLED_READS: Bug = { ...OLD, does: "tangled reads" };
+const TANGLED_CAS: Bug = { ...OLD, does: "tangled cas" };
 
-  expect(diagnose(recordRun([tangled])).violations[0]!.violation.pattern).toBe("no order");
-  expect(gate(accept(same), [tangled]).status).toBe("valid");
-  expect(gate(accept(other), [tangled]).status).toBe("invalid");
+test("old reads that no pattern fits count as stale reads", () => {
+  expect(diagnose(recordRun([TANGLED_READS])).violations[0]!.violation.pattern).toBe("no order");
+  expect(gate(accept(OLD), [TANGLED_READS]).status).toBe("valid");
+  expect(gate(accept(BLIND), [TANGLED_READS]).status).toBe("invalid");
+});
+
+test("a violation that a read or a cas may have caused is known with either, and accepts neither", () => {
+  const judge = (known: Bug, bug: Bug): string => gate(accept(known), [bug]).status;
+
+  expect([OLD, BLIND].map((bug) => judge(bug, TANGLED_CAS))).toEqual(["valid", "valid"]);
+  expect([OLD, BLIND].map((bug) => judge(TANGLED_CAS, bug))).toEqual(["invalid", "invalid"]);
+  expect(formatLine(gate([], [OLD, TANGLED_CAS]))).toContain('kinds: "stale read" }');
 });
 
 test("a loss that has shown only after restarts is accepted only after one, however few walks there were", () => {

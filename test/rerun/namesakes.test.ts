@@ -86,6 +86,17 @@ test("the fix of a known bug is confirmed beside a new one, which still fails th
   expect(judgeChange({ ...story, after: [BLIND, OLD] })).toEqual(REMAINS);
 });
 
+test("a violation that either bug may have caused refutes a fix only if nothing clearer was found", () => {
+  const open = { ...see("no order"), mayBe: ["stale read", "stale cas"] };
+
+  expect(judgeChange({ found: [OLD, open], after: [open] })).toEqual({
+    isConfirmed: true,
+    status: "invalid",
+  });
+  expect(judgeChange({ found: [open], after: [open] })).toEqual(REMAINS);
+  expect(judgeChange({ found: [open], after: [OLD] })).toEqual(REMAINS);
+});
+
 test.each<[string, Story]>([
   ["only the reruns have shown that kind", { found: [OLD], before: [OLD, BLIND], after: [BLIND] }],
   ["old reads now go back in time", { found: [OLD], after: [see("new-old inversion")] }],
