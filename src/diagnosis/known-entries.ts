@@ -53,9 +53,15 @@ export const createEntry = (seen: Observation, trigger: string | undefined): Kno
   defect: seen.signature,
   kinds: hasSeveralKinds(seen.signature) ? [seen.kind] : undefined,
   places: seen.place === undefined ? undefined : [seen.place],
-  maxLost: seen.lost === undefined ? undefined : addMargin(seen.lost),
+  maxLost:
+    seen.lost === undefined
+      ? undefined
+      : addMargin(seen.isTotal ? Math.max(seen.lost, ALL_WRITES) : seen.lost),
   trigger,
 });
+
+/** A bug that loses everything loses as much as a walk writes, and none writes so much. */
+const ALL_WRITES = 300_000;
 
 /** The same bug loses more in one walk than in another, so only a loss of this many times the size is new. */
 const MARGIN = 3;

@@ -18,6 +18,13 @@ export function countLostAtOnce(history: History, { count, invoked = [] }: LostW
   return Math.max(countInRow(history, lost), countBetweenFaults(history, lost));
 }
 
+/** A store that loses the last few of its writes loses most of them too, if it has had only a few. */
+const TOTAL = { share: 0.8, writes: 50 };
+
+/** Whether so many writes that were lost at once are nearly all that the store had. */
+export const isTotalLoss = (lost: number, { total = Infinity }: LostWrites): boolean =>
+  lost >= Math.max(TOTAL.writes, TOTAL.share * total);
+
 function countBetweenFaults({ faults }: History, lost: ReadonlySet<number>): number {
   const begins = faults.filter(({ phase }) => phase === "begin");
   const counts = new Uint32Array(begins.length + 1);

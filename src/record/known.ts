@@ -4,6 +4,7 @@ import type { KnownDefect } from "../core/traits.js";
 import { countTrials, type Failure, type KnownResult } from "../diagnosis/defects.js";
 import { accepts, hasTrigger, narrowEntry, selectUnaccepted } from "../diagnosis/known-entries.js";
 import type { Observation } from "../diagnosis/observations.js";
+import { hasSeveralKinds } from "../diagnosis/signature.js";
 import type { ClusterRecord, RunSummary } from "./cluster.js";
 import type { Judge } from "./weigh.js";
 
@@ -50,9 +51,12 @@ export function countKnown(
   trials: readonly { readonly traits?: readonly string[] }[],
 ): readonly KnownResult[] {
   return known.map((entry) => {
+    // Old reads follow from many defects. But a divergence has shown, whatever it came with.
     const listAccepted = (failure: Failure): readonly Observation[] =>
       listObservations(failure).filter(
-        (seen) => !seen.isImplied && known.find((one) => accepts(one, seen)) === entry,
+        (seen) =>
+          (!seen.isImplied || !hasSeveralKinds(seen.signature)) &&
+          known.find((one) => accepts(one, seen)) === entry,
       );
     const shown = runs
       .map(({ dir, findings }) => ({

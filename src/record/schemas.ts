@@ -34,6 +34,7 @@ export const observationsSchema = z
       mayBe: z.array(z.string()).readonly().optional(),
       place: z.string().optional(),
       lost: count.optional(),
+      isTotal: z.boolean().optional(),
       traits: texts,
       isImplied: z.boolean().optional(),
     }),

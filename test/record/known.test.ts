@@ -280,6 +280,11 @@ test("a loss that has shown only after restarts is accepted only after one, howe
   expect(formatLine(gate([], [lose(2)], [early]))).not.toContain("trigger");
 });
 
+test("the entry for a loss of all data accepts that in a longer walk too", () => {
+  expect(gate(accept(lose(60)), [lose(700)]).status).toBe("valid");
+  expect(gate(accept(lose(20)), [lose(700)]).status).toBe("invalid");
+});
+
 test("a new violation that follows a known loss has its own name and story", () => {
   const { defects } = gate(accept(lose(2)), [lose(2), { ...BLIND, needsRestart: true }]);
 
