@@ -9,7 +9,7 @@ import { fieldsOf, readRunRecord } from "../../checker/run/run-record.js";
 import { LONG_MS } from "../../checker/run/situations.js";
 import { effectsOf } from "../../checker/run/tested.js";
 import { parseMicroOps } from "../../checker/workload/written-once.js";
-import { COMPETING_CLIENTS, LONG_ABSENCE, listTraitsOfEffect } from "../core/traits.js";
+import { COMPETING_CLIENTS, LONG_ABSENCE, listTraitsOfEffect, RESTART } from "../core/traits.js";
 import { FAILED_SYNC, POWER_FAILURE, SLOW_DISK } from "../core/trial.js";
 
 /** The traits that the cluster had by the event with this index. What came later cannot have caused it. */
@@ -26,6 +26,14 @@ export function listEarlierTraits(history: History, index: number): readonly str
     ...(hadLongAbsence(history, index) ? [LONG_ABSENCE] : []),
   ];
 }
+
+/** Whether a node was killed or restarted between these two events. */
+export const hasRestartBetween = ({ faults }: History, from: number, to: number): boolean =>
+  faults
+    .filter(({ phase, index }) => phase === "begin" && from < index && index < to)
+    .flatMap(listRecordedEffects)
+    .flatMap(listTraitsOfEffect)
+    .includes(RESTART);
 
 /** The time of the latest event up to this index, in ms since the start of the run. */
 export function findEventMs({ operations, faults, run = [] }: History, index: number): number {

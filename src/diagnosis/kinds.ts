@@ -9,12 +9,13 @@ import { copyOperation, findOperation, type Operation } from "../../checker/hist
 import { withOperations } from "../../checker/history/operation-columns.js";
 import { valueWritten } from "../../checker/model/register.js";
 import type { Pattern } from "../../checker/pattern.js";
+import { hasRestartBetween } from "./earlier-traits.js";
 import type { Evidence, Occurrence, Symptom } from "./symptoms.js";
 
 export interface Kind {
   /** Its pattern, such as `stale read`. */
   readonly kind: string;
-  /** If its proof leaves open which operation is wrong: the kinds whose bugs may show so too. */
+  /** If its proof leaves open what went wrong: the kinds whose bugs may show so too. */
   readonly mayBe?: readonly string[];
 }
 
@@ -47,6 +48,13 @@ export function findKind(
   occurrence: Occurrence,
   { history, verdict }: Pick<Evidence, "history" | "verdict">,
 ): Kind {
+  // No read-back can find a loss whose key is written again.
+  const { miss } = occurrence;
+  if (pattern === "stale read" && miss !== undefined && miss.fate !== "kept") {
+    const mayBeLost = hasRestartBetween(history, miss.write.invoked, miss.read.invoked);
+    if (mayBeLost) return { kind: pattern, mayBe: ["lost write"] };
+  }
+
   const isOfRegisters = checker === "linearizable" && hasCheckedRegisters(verdict.verdicts);
   const isOpen = pattern === "no order" || pattern === "wrong refusal";
   if (!isOpen || !isOfRegisters || occurrence.key === null) return { kind: pattern };

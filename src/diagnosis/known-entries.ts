@@ -12,7 +12,8 @@ import { hasSeveralKinds, isCrash, LOST_WRITES } from "./signature.js";
 
 /** A field that the entry lacks accepts anything. */
 export const accepts = (entry: KnownDefect, seen: Observation): boolean =>
-  entry.defect === seen.signature &&
+  (entry.defect === seen.signature ||
+    (entry.defect === LOST_WRITES && isAmongKinds(seen, ["lost write"]))) &&
   hasTrigger(entry, seen) &&
   listExcesses(entry, seen).length === 0;
 
@@ -129,8 +130,9 @@ export function narrowEntry(
   entry: KnownDefect,
   accepted: readonly Observation[],
 ): KnownDefect | undefined {
+  const named = accepted.filter(({ signature }) => signature === entry.defect);
   const [seen] = joinEntries(
-    leaveOutExplained(accepted).map((one) => createEntry(one, entry.trigger)),
+    leaveOutExplained(named).map((one) => createEntry(one, entry.trigger)),
   );
   if (seen === undefined) return undefined;
 

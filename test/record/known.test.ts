@@ -12,7 +12,7 @@ import type { Json } from "../../checker/history/event.js";
 import { formatTestResult } from "../../src/cli/ci-text.js";
 import { suiteSchema } from "../../src/config/suite.js";
 import type { KnownDefect } from "../../src/core/traits.js";
-import { formatKnownList } from "../../src/diagnosis/defects.js";
+import { formatKnownList, summarizeFailure } from "../../src/diagnosis/defects.js";
 import { diagnose } from "../../src/diagnosis/violations.js";
 import { concludeSearch } from "../../src/gate/conclusion.js";
 import { formatJunit } from "../../src/gate/junit.js";
@@ -21,6 +21,7 @@ import {
   describeSingleAttempt,
   type TestResult,
 } from "../../src/gate/test-result.js";
+import { isKnown } from "../../src/record/known.js";
 import { type Conclusion, summarizeRun } from "../../src/record/summary.js";
 import { renderReport } from "../../src/report/report.js";
 import { exit, fault, type Line, note, toHistory } from "../checker/run/complete-run.js";
@@ -119,8 +120,8 @@ function act(bug: Bug, key: string): readonly (readonly Line[])[] {
 
 const { config } = validRun();
 
-/** A cluster that is restarted once, and in which all these bugs show. */
-function recordRun(bugs: readonly Bug[]) {
+/** A cluster that is restarted once, and in which all these bugs show. `missed` are the reads of a 1 after that restart. */
+function recordRun(bugs: readonly Bug[], missed?: readonly Json[]) {
   const keys = bugs.map((_, i) => "abc"[i]!);
   const actAll = (isAfter: boolean) =>
     bugs.flatMap((bug, i) => (bug.needsRestart === isAfter ? act(bug, keys[i]!) : []));
@@ -129,7 +130,9 @@ function recordRun(bugs: readonly Bug[]) {
   const history = toHistory(
     note("start", { faults: ["f1"], serving: nodes, seesExits: true }),
     ...actAll(false),
+    ...(missed ? [call("write", "z", 1)] : []),
     fault("f1", "begin"),
+    ...(missed ?? []).map((value) => call("read", "z", value)),
     call("write", "z", 2),
     fault("f1", "end"),
     ...actAll(true),
@@ -283,6 +286,16 @@ test("a loss that has shown only after restarts is accepted only after one, howe
 test("the entry for a loss of all data accepts that in a longer walk too", () => {
   expect(gate(accept(lose(60)), [lose(700)]).status).toBe("valid");
   expect(gate(accept(lose(20)), [lose(700)]).status).toBe("invalid");
+});
+
+test.each([
+  ["never seen again", [null], true],
+  ["read later", [null, 1], false],
+])("a known loss accepts a missed write only if that is gone (%s)", (_, missed, isLoss) => {
+  const [failure] = diagnose(recordRun([], missed)).violations.map(summarizeFailure);
+
+  expect(failure!.violation.pattern).toBe("stale read");
+  expect(isKnown(accept(lose(2)), failure!)).toBe(isLoss);
 });
 
 test("a new violation that follows a known loss has its own name and story", () => {
