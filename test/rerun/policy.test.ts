@@ -28,7 +28,7 @@ import { LOST, shapeWalk } from "./play-reruns.js";
 const TARGET = {
   shape: shapeWalk(1),
   resolved: { test: { seed: 0 } } as ResolvedTest,
-  buildTest: (kind: string) => `test for ${kind}`,
+  buildTest: (kind: string) => ({ resolved: `test for ${kind}`, controls: {} }),
   buildTrials: ({ kind }: Variant) => ["first", "second", "last"].map((one) => `${one} ${kind}`),
 } as unknown as RerunTarget;
 
@@ -177,7 +177,7 @@ test("a job runs all the trials of its variant in their order, on a cluster for 
 
   expect([job.subject, job.drawTest(0), job.drawTrial!()]).toEqual([
     LABEL.share,
-    "test for count",
+    { resolved: "test for count", controls: { sought: { signature: "lost-writes" } } },
     { earlier: ["first count", "second count"], trial: "last count", isRerun: true },
   ]);
 });
