@@ -6,12 +6,14 @@
 import { union } from "es-toolkit";
 import { formatCount, formatList, formatNumber } from "../../checker/base/text.js";
 import { describeTrait, type KnownDefect } from "../core/traits.js";
+import { isAmongKinds, leaveOutExplained } from "./kinds.js";
 import type { Observation } from "./observations.js";
 import { hasSeveralKinds, isCrash, LOST_WRITES } from "./signature.js";
 
 /** A field that the entry lacks accepts anything. */
 export const accepts = (entry: KnownDefect, seen: Observation): boolean =>
-  entry.defect === seen.signature &&
+  (entry.defect === seen.signature ||
+    (entry.defect === LOST_WRITES && isAmongKinds(seen, ["lost write"]))) &&
   hasTrigger(entry, seen) &&
   listExcesses(entry, seen).length === 0;
 
@@ -36,11 +38,12 @@ export function selectUnaccepted(
 /** In what an observation goes beyond an entry with its name, whatever the trigger of that is. */
 export function listExcesses(
   { kinds, places, maxLost = Infinity }: KnownDefect,
-  { kind, place, lost = 0 }: Observation,
+  seen: Observation,
 ): readonly string[] {
+  const { kind, place, lost = 0 } = seen;
   const isElsewhere = places !== undefined && !places.some((one) => one === place);
   return [
-    ...(kinds === undefined || kinds.includes(kind) ? [] : [`as ${kind}`]),
+    ...(kinds === undefined || isAmongKinds(seen, kinds) ? [] : [`as ${kind}`]),
     ...(isElsewhere ? [`in ${place ?? "a place that was not recorded"}`] : []),
     ...(lost > maxLost ? [`with ${formatCount(lost, "write")} lost at once`] : []),
   ];
@@ -51,9 +54,15 @@ export const createEntry = (seen: Observation, trigger: string | undefined): Kno
   defect: seen.signature,
   kinds: hasSeveralKinds(seen.signature) ? [seen.kind] : undefined,
   places: seen.place === undefined ? undefined : [seen.place],
-  maxLost: seen.lost === undefined ? undefined : addMargin(seen.lost),
+  maxLost:
+    seen.lost === undefined
+      ? undefined
+      : addMargin(seen.isTotal ? Math.max(seen.lost, ALL_WRITES) : seen.lost),
   trigger,
 });
+
+/** A bug that loses everything loses as much as a walk writes, and none writes so much. */
+const ALL_WRITES = 300_000;
 
 /** The same bug loses more in one walk than in another, so only a loss of this many times the size is new. */
 const MARGIN = 3;
@@ -121,7 +130,10 @@ export function narrowEntry(
   entry: KnownDefect,
   accepted: readonly Observation[],
 ): KnownDefect | undefined {
-  const [seen] = joinEntries(accepted.map((one) => createEntry(one, entry.trigger)));
+  const named = accepted.filter(({ signature }) => signature === entry.defect);
+  const [seen] = joinEntries(
+    leaveOutExplained(named).map((one) => createEntry(one, entry.trigger)),
+  );
   if (seen === undefined) return undefined;
 
   const { kinds = seen.kinds, places = seen.places, maxLost = seen.maxLost } = entry;

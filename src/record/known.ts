@@ -4,6 +4,7 @@ import type { KnownDefect } from "../core/traits.js";
 import { countTrials, type Failure, type KnownResult } from "../diagnosis/defects.js";
 import { accepts, hasTrigger, narrowEntry, selectUnaccepted } from "../diagnosis/known-entries.js";
 import type { Observation } from "../diagnosis/observations.js";
+import { hasSeveralKinds } from "../diagnosis/signature.js";
 import type { ClusterRecord, RunSummary } from "./cluster.js";
 import type { Judge } from "./weigh.js";
 
@@ -50,21 +51,27 @@ export function countKnown(
   trials: readonly { readonly traits?: readonly string[] }[],
 ): readonly KnownResult[] {
   return known.map((entry) => {
+    // Old reads follow from many defects. But a divergence has shown, whatever it came with.
     const listAccepted = (failure: Failure): readonly Observation[] =>
       listObservations(failure).filter(
-        (seen) => !seen.isImplied && known.find((one) => accepts(one, seen)) === entry,
+        (seen) =>
+          (!seen.isImplied || !hasSeveralKinds(seen.signature)) &&
+          known.find((one) => accepts(one, seen)) === entry,
       );
     const shown = runs
       .map(({ dir, findings }) => ({
         dir,
+        hasNew: findings.some((one) => !isKnown(known, one)),
         failures: findings.filter((one) => listAccepted(one).length > 0),
       }))
       .filter(({ failures }) => failures.length > 0);
     // Only a run that has a defect of this name can be rerun for it, or give its walk.
-    const telling = shown.find(
+    const named = shown.filter(
       ({ dir, failures }) =>
         dir !== null && failures.some(({ violation }) => violation.signature === entry.defect),
     );
+    // Of a run that has a new defect with this name too, that one would be taken.
+    const telling = named.find(({ hasNew }) => !hasNew) ?? named[0];
     return {
       ...entry,
       count: shown.reduce((sum, { failures }) => sum + countTrials(failures), 0),

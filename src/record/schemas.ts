@@ -31,8 +31,10 @@ export const observationsSchema = z
     z.object({
       signature: z.string(),
       kind: z.string(),
+      mayBe: z.array(z.string()).readonly().optional(),
       place: z.string().optional(),
       lost: count.optional(),
+      isTotal: z.boolean().optional(),
       traits: texts,
       isImplied: z.boolean().optional(),
     }),

@@ -12,7 +12,7 @@ import type { Json } from "../../checker/history/event.js";
 import { formatTestResult } from "../../src/cli/ci-text.js";
 import { suiteSchema } from "../../src/config/suite.js";
 import type { KnownDefect } from "../../src/core/traits.js";
-import { formatKnownList } from "../../src/diagnosis/defects.js";
+import { formatKnownList, summarizeFailure } from "../../src/diagnosis/defects.js";
 import { diagnose } from "../../src/diagnosis/violations.js";
 import { concludeSearch } from "../../src/gate/conclusion.js";
 import { formatJunit } from "../../src/gate/junit.js";
@@ -21,6 +21,7 @@ import {
   describeSingleAttempt,
   type TestResult,
 } from "../../src/gate/test-result.js";
+import { isKnown } from "../../src/record/known.js";
 import { type Conclusion, summarizeRun } from "../../src/record/summary.js";
 import { renderReport } from "../../src/report/report.js";
 import { exit, fault, type Line, note, toHistory } from "../checker/run/complete-run.js";
@@ -32,6 +33,14 @@ import { rounds } from "../support/rounds.js";
 /** What a bug does, and whether it does that after the restart of its cluster, or before. */
 type Bug = { readonly needsRestart: boolean } & (
   | { readonly does: "old read" | "blind cas" | "refused write" | "early read" }
+  | {
+      readonly does:
+        | "many old reads"
+        | "lost update"
+        | "wrong refusal"
+        | "tangled reads"
+        | "tangled cas";
+    }
   | { readonly does: "crash"; readonly place: string }
   | { readonly does: "lose"; readonly writes: number }
 );
@@ -40,6 +49,9 @@ const call = (f: string, key: string, value: Json, type = "ok", node = "n1"): re
   { process: 0, type: "invoke", f, key, value: f === "read" ? null : value, node },
   { process: 0, type, f, key, value, node },
 ];
+
+const byProcess = (process: number, lines: readonly Line[]): readonly Line[] =>
+  lines.map((line) => ({ ...line, process }));
 
 const listLostKeys = (bug: Bug, key: string): readonly string[] =>
   bug.does === "lose" ? range(bug.writes).map((i) => `${key}${i}`) : [];
@@ -59,6 +71,37 @@ function act(bug: Bug, key: string): readonly (readonly Line[])[] {
         call("read", key, 3),
         ...overwrite,
       ];
+    case "many old reads":
+      return range(30).flatMap((i) => [
+        ...act({ ...bug, does: "old read" }, `${key}${i}`),
+        call("write", `${key}${i}`, null),
+        call("write", key, 2),
+      ]);
+    case "lost update": {
+      const first = call("cas", key, [0, 1]);
+      const second = byProcess(1, call("cas", key, [0, 2]));
+      return [call("write", key, 0), [first[0]!, ...second, first[1]!], call("write", key, 2)];
+    }
+    case "wrong refusal": {
+      const [invoke, end] = call("cas", key, [2, 3], "fail");
+      const refused = [invoke!, { ...end!, error: "mismatch" }];
+      return [...act({ ...bug, does: "old read" }, key), refused];
+    }
+    case "tangled reads": {
+      const writes = [1, 2].map((value) => byProcess(value, call("write", key, value)));
+      const reads = [1, 2, 1].map((value) => call("read", key, value));
+      return [
+        writes.map(([begin]) => begin!),
+        ...reads,
+        writes.map(([, end]) => end!),
+        call("write", key, 2),
+      ];
+    }
+    case "tangled cas": {
+      const [begin, end] = byProcess(1, call("cas", key, [0, 2]));
+      const meanwhile = [call("write", key, 1), call("read", key, 1)];
+      return [call("write", key, 0), [begin!], ...meanwhile, [end!], call("read", key, 2)];
+    }
     case "early read":
       return [call("read", key, 2), ...overwrite];
     case "crash": {
@@ -77,8 +120,8 @@ function act(bug: Bug, key: string): readonly (readonly Line[])[] {
 
 const { config } = validRun();
 
-/** A cluster that is restarted once, and in which all these bugs show. */
-function recordRun(bugs: readonly Bug[]) {
+/** A cluster that is restarted once, and in which all these bugs show. `missed` are the reads of a 1 after that restart. */
+function recordRun(bugs: readonly Bug[], missed?: readonly Json[]) {
   const keys = bugs.map((_, i) => "abc"[i]!);
   const actAll = (isAfter: boolean) =>
     bugs.flatMap((bug, i) => (bug.needsRestart === isAfter ? act(bug, keys[i]!) : []));
@@ -87,7 +130,9 @@ function recordRun(bugs: readonly Bug[]) {
   const history = toHistory(
     note("start", { faults: ["f1"], serving: nodes, seesExits: true }),
     ...actAll(false),
+    ...(missed ? [call("write", "z", 1)] : []),
     fault("f1", "begin"),
+    ...(missed ?? []).map((value) => call("read", "z", value)),
     call("write", "z", 2),
     fault("f1", "end"),
     ...actAll(true),
@@ -102,9 +147,9 @@ function recordRun(bugs: readonly Bug[]) {
   return checkHistory(history, { expectedChecks: ["linearizable", "durable"] });
 }
 
-function runCluster(number: number, bugs: readonly Bug[]) {
-  const checked = recordRun(bugs);
-  const run = { dir: `${number}`, config: config!, verdict: checked.verdict, ...diagnose(checked) };
+function runCluster(number: number, bugs: readonly Bug[], known: readonly KnownDefect[]) {
+  const checked = { ...recordRun(bugs), config: { ...config!, known } };
+  const run = { dir: `${number}`, ...checked, ...diagnose(checked) };
   const summary = summarizeRun({ ...run, logs: [], interrupted: false, warnings: [] });
   return [
     recordTrial(number, { traits: ["restart"] }),
@@ -114,7 +159,7 @@ function runCluster(number: number, bugs: readonly Bug[]) {
 
 function gate(known: readonly KnownDefect[], ...clusters: readonly (readonly Bug[])[]): Conclusion {
   const shares = [{ name: "usual", subject: "0", share: 1, effects: [] }];
-  const records = clusters.flatMap((bugs, number) => runCluster(number, bugs));
+  const records = clusters.flatMap((bugs, number) => runCluster(number, bugs, known));
   return concludeSearch({ shares, untested: [], known }, records, new Map());
 }
 
@@ -198,6 +243,68 @@ test.each([
     expect(text).toContain(`${entry}]\n`);
   },
 );
+
+test.each([
+  ["lost update", "many old reads"],
+  ["wrong refusal", "old read"],
+] as const)("a %s is not crowded out by the known %s", (does, old) => {
+  const { defects } = gate(accept(OLD), [
+    { ...OLD, does: old },
+    { ...OLD, does },
+  ]);
+
+  expect(defects.map(({ novelty }) => novelty)).toEqual([
+    `Unlike the known wrong-answers, it has shown as ${does}.`,
+  ]);
+});
+
+const TANGLED_READS: Bug = { ...OLD, does: "tangled reads" };
+const TANGLED_CAS: Bug = { ...OLD, does: "tangled cas" };
+
+test("old reads that no pattern fits count as stale reads", () => {
+  expect(diagnose(recordRun([TANGLED_READS])).violations[0]!.violation.pattern).toBe("no order");
+  expect(gate(accept(OLD), [TANGLED_READS]).status).toBe("valid");
+  expect(gate(accept(BLIND), [TANGLED_READS]).status).toBe("invalid");
+});
+
+test("a violation that a read or a cas may have caused is known with either, and accepts neither", () => {
+  const judge = (known: Bug, bug: Bug): string => gate(accept(known), [bug]).status;
+
+  expect([OLD, BLIND].map((bug) => judge(bug, TANGLED_CAS))).toEqual(["valid", "valid"]);
+  expect([OLD, BLIND].map((bug) => judge(TANGLED_CAS, bug))).toEqual(["invalid", "invalid"]);
+  expect(formatLine(gate([], [OLD, TANGLED_CAS]))).toContain('kinds: "stale read" }');
+});
+
+test("a loss that has shown only after restarts is accepted only after one, however few walks there were", () => {
+  const early = { ...lose(2), needsRestart: false };
+  const known = readEntries(formatLine(gate([], [lose(2)])));
+
+  expect([lose(2), early].map((bug) => gate(known, [bug]).status)).toEqual(["valid", "invalid"]);
+  expect(formatLine(gate([], [lose(2)], [early]))).not.toContain("trigger");
+});
+
+test("the entry for a loss of all data accepts that in a longer walk too", () => {
+  expect(gate(accept(lose(60)), [lose(700)]).status).toBe("valid");
+  expect(gate(accept(lose(20)), [lose(700)]).status).toBe("invalid");
+});
+
+test.each([
+  ["never seen again", [null], true],
+  ["read later", [null, 1], false],
+])("a known loss accepts a missed write only if that is gone (%s)", (_, missed, isLoss) => {
+  const [failure] = diagnose(recordRun([], missed)).violations.map(summarizeFailure);
+
+  expect(failure!.violation.pattern).toBe("stale read");
+  expect(isKnown(accept(lose(2)), failure!)).toBe(isLoss);
+});
+
+test("a new violation that follows a known loss has its own name and story", () => {
+  const { defects } = gate(accept(lose(2)), [lose(2), { ...BLIND, needsRestart: true }]);
+
+  expect(defects.map(({ name, title }) => [name, title])).toEqual([
+    ["wrong-answers", "an update replaced an old value"],
+  ]);
+});
 
 test("the story is that of the new failure, although its cluster has a more harmful known one of that name", () => {
   const { defects } = gate(accept(BLIND), [OLD, BLIND]);
