@@ -32,18 +32,23 @@ export function selectUnaccepted(
   const isAccepted = (seen: Observation): boolean =>
     known.some((entry) => accepts(entry, seen)) ||
     (seen.isImplied === true && accepting.some((entry) => hasTrigger(entry, seen)));
-  return observations.filter((seen) => !isAccepted(seen));
+  const certain = observations.filter((seen) => seen.mayBe === undefined && isAccepted(seen));
+  const unaccepted = observations.filter((seen) => !isAccepted(seen));
+  return unaccepted.filter((seen) => leaveOutExplained([...certain, seen]).includes(seen));
 }
 
 /** In what an observation goes beyond an entry with its name, whatever the trigger of that is. */
 export function listExcesses(
-  { kinds, places, maxLost = Infinity }: KnownDefect,
+  { defect, kinds, places, maxLost = Infinity }: KnownDefect,
   seen: Observation,
 ): readonly string[] {
   const { kind, place, lost = 0 } = seen;
+  // That a proof leaves its kind open is no sign of the known bug. Only a loss cannot always be told at all.
+  const isOfKind = (among: readonly string[]): boolean =>
+    defect === LOST_WRITES ? isAmongKinds(seen, among) : among.includes(kind);
   const isElsewhere = places !== undefined && !places.some((one) => one === place);
   return [
-    ...(kinds === undefined || isAmongKinds(seen, kinds) ? [] : [`as ${kind}`]),
+    ...(kinds === undefined || isOfKind(kinds) ? [] : [`as ${kind}`]),
     ...(isElsewhere ? [`in ${place ?? "a place that was not recorded"}`] : []),
     ...(lost > maxLost ? [`with ${formatCount(lost, "write")} lost at once`] : []),
   ];

@@ -267,10 +267,11 @@ test("old reads that no pattern fits count as stale reads", () => {
   expect(gate(accept(BLIND), [TANGLED_READS]).status).toBe("invalid");
 });
 
-test("a violation that a read or a cas may have caused is known with either, and accepts neither", () => {
+test("a violation that a read or a cas may have caused is new to an entry for either, and its entry accepts neither", () => {
   const judge = (known: Bug, bug: Bug): string => gate(accept(known), [bug]).status;
 
-  expect([OLD, BLIND].map((bug) => judge(bug, TANGLED_CAS))).toEqual(["valid", "valid"]);
+  expect([OLD, BLIND].map((bug) => judge(bug, TANGLED_CAS))).toEqual(["invalid", "invalid"]);
+  expect(judge(TANGLED_CAS, TANGLED_CAS)).toBe("valid");
   expect([OLD, BLIND].map((bug) => judge(TANGLED_CAS, bug))).toEqual(["invalid", "invalid"]);
   expect(formatLine(gate([], [OLD, TANGLED_CAS]))).toContain('kinds: "stale read" }');
 });
