@@ -38,13 +38,21 @@ function toEdn(value: Json): string {
 
 const quote = (value: Json): string => `"${JSON.stringify(value).replaceAll('"', '""')}"`;
 
+/** The same text as that of `JSON.stringify`, but sooner. No name needs an escape. */
+function toJsonLine({ index, time, process, type, f, key, value, error }: Event): string {
+  const ofKey = key === undefined ? "" : `,"key":"${key}"`;
+  const ofValue = value === null || typeof value === "number" ? value : JSON.stringify(value);
+  const ofError = error === undefined ? "" : `,"error":"${error}"`;
+  return `{"index":${index},"time":${time},"process":${process},"type":"${type}","f":"${f}"${ofKey},"value":${ofValue}${ofError}}\n`;
+}
+
 export const FORMATS = {
-  jsonl: { extension: "jsonl", write: (event) => `${JSON.stringify(event)}\n` },
+  jsonl: { extension: "jsonl", write: toJsonLine },
   json: {
     extension: "json",
     head: "[\n",
     tail: "]\n",
-    write: (event) => `${event.index === 0 ? "" : ","}${JSON.stringify(event)}\n`,
+    write: (event) => `${event.index === 0 ? "" : ","}${toJsonLine(event)}`,
   },
   edn: {
     extension: "edn",

@@ -86,7 +86,7 @@ function listRows(subject: Subject): readonly Row[] {
 const folder = mkdtempSync(join(tmpdir(), "kvtest-bench-"));
 const limits = { folder, limitSeconds: Number(flags.limit) };
 
-/** The histories of the current subject. */
+/** The histories of the current store. */
 const written = new Set<string>();
 
 /** Returns the file of a history, which is written when it is first needed. */
@@ -190,8 +190,10 @@ function measureRow(row: Row): void {
 
 try {
   printLine(Object.keys(COLUMNS));
-  for (const subject of SUBJECTS.filter(({ name }) => new RegExp(flags.only).test(name))) {
-    for (const row of listRows(subject)) measureRow(row);
+  const chosen = SUBJECTS.filter(({ name }) => new RegExp(flags.only).test(name));
+  for (const store of new Set(chosen.map((subject) => subject.store))) {
+    const subjects = chosen.filter((subject) => subject.store === store);
+    for (const row of subjects.flatMap(listRows)) measureRow(row);
     for (const file of written) rmSync(file);
     written.clear();
   }

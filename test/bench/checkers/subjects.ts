@@ -39,14 +39,19 @@ export interface Subject {
   readonly porcupine?: string;
 }
 
+// Subjects with the same store share their histories, which take as long to write as to check.
+const plainRegisters = registers();
+const lagging = laggingRegisters({ staysMonotonic: false });
+const laggingMonotonically = laggingRegisters({ staysMonotonic: true });
+const registerTransactions = transactions("w");
+const signedCounter = counter(-5);
+const growingSet = collection("add");
 const queue = container("enqueue", "dequeue", () => 0);
 const stack = container("push", "pop", (held) => held.length - 1);
 const byPriority = (best: (...values: number[]) => number): CreateStore =>
   container("insert", "poll", (held) => held.indexOf(best(...held)));
 const lock = permits({ give: "release", take: "acquire", initial: 1, most: 1 });
 const semaphore = permits({ give: "increment", take: "decrement", initial: 0, most: 5 });
-
-const NEED_MONOTONIC_READS = ["monotonic-writes", "writes-follow-reads"];
 
 const ofModel = (model: string, store: CreateStore, porcupine?: string): Subject => ({
   name: `model ${model}`,
@@ -59,21 +64,19 @@ const ofWorkload = (workload: string, store: CreateStore): Subject => ({
   store,
   options: { workload },
 });
-const ofExpectation = (expect: string): Subject => ({
+const ofExpectation = (expect: string, store: CreateStore): Subject => ({
   name: `registers ${expect}`,
-  store: ["regular", "safe"].includes(expect)
-    ? registers()
-    : laggingRegisters({ staysMonotonic: NEED_MONOTONIC_READS.includes(expect) }),
+  store,
   options: { expect },
 });
 const ofLevel = (expect: string): Subject => ({
   name: `rw-register ${expect}`,
-  store: transactions("w"),
+  store: registerTransactions,
   options: { workload: "rw-register", expect },
 });
 
 export const SUBJECTS: readonly Subject[] = [
-  ofModel("register", registers(), "register"),
+  ofModel("register", plainRegisters, "register"),
   ofModel("cas-register", registers({ hasCas: true }), "register"),
   {
     ...ofModel("cas-register", registers({ hasCas: true, values: 5 }), "register"),
@@ -81,19 +84,19 @@ export const SUBJECTS: readonly Subject[] = [
   },
   ofModel("kv", texts, "text"),
   { ...ofModel("kv", table), name: "model kv, scans" },
-  ofModel("multi-register", transactions("w")),
+  ofModel("multi-register", registerTransactions),
   ofModel("queue", queue, "queue"),
   ofModel("stack", stack, "stack"),
   ofModel("priority-queue", byPriority(Math.min), "priority-queue"),
   ofModel("max-priority-queue", byPriority(Math.max)),
   ofModel("set", members),
   ofModel("list", collection("append")),
-  ofModel("counter", counter(-5), "counter"),
+  ofModel("counter", signedCounter, "counter"),
   ofModel("lock", lock),
   ofModel("semaphore", semaphore),
   {
     name: "model of your own",
-    store: registers(),
+    store: plainRegisters,
     options: { model: fileURLToPath(new URL("own-model.mjs", import.meta.url)) },
     porcupine: "register",
   },
@@ -105,24 +108,24 @@ export const SUBJECTS: readonly Subject[] = [
     "pram",
     "read-your-writes",
     "monotonic-reads",
-    "monotonic-writes",
-    "writes-follow-reads",
-    "regular",
-    "safe",
-  ].map(ofExpectation),
+  ].map((expect) => ofExpectation(expect, lagging)),
+  ofExpectation("monotonic-writes", laggingMonotonically),
+  ofExpectation("writes-follow-reads", laggingMonotonically),
+  ofExpectation("regular", plainRegisters),
+  ofExpectation("safe", plainRegisters),
   ofWorkload("list-append", transactions("append")),
-  ofWorkload("rw-register", transactions("w")),
+  ofWorkload("rw-register", registerTransactions),
   ...["serializable", "snapshot-isolation", "causal", "read-atomic", "read-committed"].map(ofLevel),
   ofWorkload("long-fork", groups),
   ofWorkload("causal-reverse", groups),
   ofWorkload("monotonic", levels),
   ofWorkload("bank", bank),
   ofWorkload("counter", counter(1)),
-  ofWorkload("pn-counter", counter(-5)),
-  ofWorkload("eventual-counter", counter(-5)),
-  ofWorkload("set", collection("add")),
-  ofWorkload("set-full", collection("add")),
-  ofWorkload("eventual-set", collection("add")),
+  ofWorkload("pn-counter", signedCounter),
+  ofWorkload("eventual-counter", signedCounter),
+  ofWorkload("set", growingSet),
+  ofWorkload("set-full", growingSet),
+  ofWorkload("eventual-set", growingSet),
   ofWorkload("queue", queue),
   ofWorkload("total-queue", queue),
   ofWorkload("unique-ids", ids),

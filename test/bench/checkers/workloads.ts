@@ -133,7 +133,8 @@ export const logs: CreateStore = ({ below, fresh, key: drawKey }) => {
       }
 
       // A new process begins with the messages that nobody has polled yet.
-      const byKey: { [key: string]: Json[] } = {};
+      // Without a prototype, the object needs no hidden class for each new combination of keys.
+      const byKey: { [key: string]: Json[] } = Object.create(null);
       for (const { key, pair } of sent.slice(positions.get(process) ?? earliest)) {
         (byKey[key] ??= []).push(pair);
       }

@@ -17,8 +17,8 @@ export interface Shape {
 
 const CLIENTS = 10;
 const WRONG_ANSWERS = 5;
-/** The file is written in pieces of this many characters. */
-const PIECE_LENGTH = 1 << 20;
+/** The file is written in pieces of this many characters. Longer ones burden the garbage collector. */
+const PIECE_LENGTH = 1 << 15;
 
 type Completion = Pick<Event, "type" | "value" | "error">;
 
