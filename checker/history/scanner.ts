@@ -441,7 +441,7 @@ export class Scanner {
     const { notations } = this;
     this.#descend();
     const members: Member[] = [];
-    const names = new Set<string>();
+    let names: Set<string> | undefined;
     this.at++;
     if (this.next() === CLOSE_MAP) {
       this.at++;
@@ -454,8 +454,10 @@ export class Scanner {
           name = name.includes("/") ? name.replace(/^_\//, "") : `${namespace}/${name}`;
         }
         if (this.isEdn) notations?.addName(name, this.#notationAt(at), this.line);
-        if (names.has(name)) this.fail(`${name} is there twice`);
-        names.add(name);
+        if (members.length === FEW_MEMBERS) names = new Set(members.map((member) => member[0]));
+        const isRepeated = names?.has(name) ?? members.some((member) => member[0] === name);
+        if (isRepeated) this.fail(`${name} is there twice`);
+        names?.add(name);
 
         if (notationsOf !== undefined) this.notations = notationsOf(name);
         const isAsWritten = this.values.value(written) === name;
@@ -699,6 +701,9 @@ export class Scanner {
     while (this.at < this.end && !LINE_ENDS.includes(this.bytes[this.at]!)) this.at++;
   }
 }
+
+/** Up to this many members, it is faster to search a map for a name than to build a set. */
+const FEW_MEMBERS = 32;
 
 const LINE_ENDS = [NEWLINE, 0x0d];
 

@@ -64,6 +64,8 @@ const LIST = 1;
 /** The members of a map are its names and values in turn, sorted by name. */
 const MAP = 2;
 
+const NO_ENTRY = -1;
+
 /** A member of a map. A caller that knows the code of its name saves a look-up. */
 export type Member = readonly [name: string, code: number, codeOfName?: number];
 
@@ -85,7 +87,13 @@ export class Values {
    * stays in the CPU cache.
    */
   readonly #texts = new Slots(this.#hash);
-  /** The hash table of the lists and maps. */
+  /**
+   * For each entry, the first list or map of which it is the newest member, or `NO_ENTRY`. Such a
+   * *holder* is found next to entries that were just used. In a large hash table, each level of a
+   * nested value would be a miss of the CPU cache.
+   */
+  readonly #holder = new Ints();
+  /** The hash table of the lists and maps that are no holders. */
   readonly #structures = new Slots(this.#hash);
   /** A reusable buffer for `#ofJson`. */
   readonly #encoded = new Bytes();
@@ -294,11 +302,23 @@ export class Values {
 
   #ofMembers(kind: number, codes: ArrayLike<number>, start: number, end: number): number {
     let hash = kind;
+    let lowestCode = 0;
     for (let at = start; at < end; at++) {
       hash = Math.imul(hash ^ codes[at]!, 0x9e3779b1) ^ (hash >>> 15);
+      lowestCode = Math.min(lowestCode, codes[at]!);
     }
 
-    const length = end - start;
+    const newest = -1 - lowestCode;
+    if (newest !== NO_ENTRY) {
+      const holder = this.#holder.buffer[newest]!;
+      if (holder === NO_ENTRY) {
+        const entry = this.#addMembers(kind, codes, start, end, hash);
+        this.#holder.buffer[newest] = entry;
+        return -1 - entry;
+      }
+      if (this.#isEntry(holder, kind, codes, start, end, hash)) return -1 - holder;
+    }
+
     const { slots } = this.#structures;
     const mask = slots.length - 1;
     let slot = (hash ^ (hash >>> 15)) & mask;
@@ -307,25 +327,44 @@ export class Values {
     for (;;) {
       const entry = slots[slot]! - 1;
       if (entry === -1) break;
-      if (
-        this.#hash.buffer[entry] === hash &&
-        this.#kind.buffer[entry] === kind &&
-        this.#length.buffer[entry] === length
-      ) {
-        const shift = this.#start.buffer[entry]! - start;
-        let at = start;
-        while (at < end && this.#members.buffer[shift + at] === codes[at]) at++;
-        if (at === end) return -1 - entry;
-      }
+      if (this.#isEntry(entry, kind, codes, start, end, hash)) return -1 - entry;
       slot = (slot + 1) & mask;
     }
 
     // The list or map is new.
-    const from = this.#members.length;
-    for (let at = start; at < end; at++) this.#members.push(codes[at]!);
-    const entry = this.#add(kind, from, length, hash);
+    const entry = this.#addMembers(kind, codes, start, end, hash);
     this.#structures.add(slot, entry);
     return -1 - entry;
+  }
+
+  /** Whether an entry is the list or map with the members codes[start..end-1]. */
+  #isEntry(
+    entry: number,
+    kind: number,
+    codes: ArrayLike<number>,
+    start: number,
+    end: number,
+    hash: number,
+  ): boolean {
+    if (this.#hash.buffer[entry] !== hash || this.#kind.buffer[entry] !== kind) return false;
+    if (this.#length.buffer[entry] !== end - start) return false;
+
+    const shift = this.#start.buffer[entry]! - start;
+    let at = start;
+    while (at < end && this.#members.buffer[shift + at] === codes[at]) at++;
+    return at === end;
+  }
+
+  #addMembers(
+    kind: number,
+    codes: ArrayLike<number>,
+    start: number,
+    end: number,
+    hash: number,
+  ): number {
+    const from = this.#members.length;
+    for (let at = start; at < end; at++) this.#members.push(codes[at]!);
+    return this.#add(kind, from, end - start, hash);
   }
 
   #add(kind: number, start: number, length: number, hash: number): number {
@@ -333,6 +372,7 @@ export class Values {
     this.#start.push(start);
     this.#length.push(length);
     this.#hash.push(hash);
+    this.#holder.push(NO_ENTRY);
     return this.#kind.length - 1;
   }
 }
