@@ -3,13 +3,11 @@
  * order.
  */
 
-import { sumBy } from "es-toolkit";
 import { countBelow } from "../base/lists.js";
 import { formatCount } from "../base/text.js";
-import { Interner } from "../history/canonical.js";
-import type { Json } from "../history/event.js";
 import { clientOf, type History, type Operation } from "../history/operation.js";
 import { columnsOf, withChanges } from "../history/operation-columns.js";
+import type { Values } from "../history/values.js";
 import { sortNumbers } from "../quantile.js";
 import { RETRY_HINT } from "../sentence.js";
 import type { Untested } from "../untested.js";
@@ -27,7 +25,7 @@ import {
   unsupportedHistory,
   type WorkloadFinding,
 } from "./evidence.js";
-import { type Log, listLogSteps, type Poll } from "./log-steps.js";
+import { type Log, listLogSteps, type Poll, type Send } from "./log-steps.js";
 import { findCommitted, findEarlyReads } from "./log-transactions.js";
 
 type KafkaErrorKind =
@@ -88,9 +86,9 @@ export const checkKafka = (history: History): CheckResult<KafkaDetails> => {
   // the replays of the last one are final.
   const readBackFrom =
     history.run?.findLast(({ f }) => f === "read-back" || f === "final")?.index ?? -1;
-  const { missingFrom = Infinity } = columnsOf(history);
+  const { values, missingFrom = Infinity } = columnsOf(history);
   const context = {
-    events: history.events,
+    values,
     readBackFrom,
     missingFrom,
     committed: findCommitted(steps),
@@ -99,7 +97,7 @@ export const checkKafka = (history: History): CheckResult<KafkaDetails> => {
   const { unseen } = found;
   const errors = [...found.errors, ...findEarlyReads(history, steps)];
   const details: KafkaDetails = {
-    sends: countOutcomes(sends),
+    sends: countOutcomes(sends.map(({ op }) => op)),
     polls: found.polls,
     read: found.read,
     ...summarizeFindings(errors),
@@ -130,10 +128,10 @@ export const checkKafka = (history: History): CheckResult<KafkaDetails> => {
   if (details.read === 0) return unknownVerdict(checker, "no message was read", details);
 
   const unread = `${formatCount(unseen.length, "acknowledged message")} went unread`;
-  const end = unseen.length === 0 ? undefined : findLastPollAtEnd(history, found.hasMessages);
-  const overdue = end && unseen.find((send) => completionOf(send) < end.invoked);
+  const end = unseen.length === 0 ? undefined : findLastPollAtEnd(history, steps.hasMessages);
+  const overdue = end && unseen.find(({ op }) => completionOf(op) < end.invoked);
   if (end !== undefined && overdue !== undefined) {
-    const because = `${unread}, such as ${format(overdue.value)} in log ${overdue.key} (${locate(history, overdue)}), although a later poll (${locate(history, end)}) was empty or final. That may be a loss or a delay: poll until every message has arrived`;
+    const because = `${unread}, such as ${formatMessage(values, overdue.message)} in log ${overdue.key} (${locate(history, overdue.op)}), although a later poll (${locate(history, end)}) was empty or final. That may be a loss or a delay: poll until every message has arrived`;
     return unknownVerdict(checker, because, details);
   }
 
@@ -146,7 +144,7 @@ export const checkKafka = (history: History): CheckResult<KafkaDetails> => {
   return { status: "valid", checker, because, witness: [], details, lostWrites, untested };
 };
 
-function listUntested(history: History, sends: readonly Operation[]): readonly Untested[] {
+function listUntested(history: History, sends: readonly Send[]): readonly Untested[] {
   const { names, seeks } = columnsOf(history);
   const untested: Untested[] = [];
   if (names.includes("subscribe")) {
@@ -157,7 +155,7 @@ function listUntested(history: History, sends: readonly Operation[]): readonly U
     const why = "only history.edn says whether it seeks to the beginning";
     untested.push({ what: ["where a client continues after an assign"], why });
   }
-  if (sends.some(({ invoked }, i) => invoked === sends[i - 1]?.invoked)) {
+  if (sends.some(({ op }, i) => op === sends[i - 1]?.op)) {
     const why = "a poll may end anywhere";
     untested.push({ what: ["whether the messages of a transaction appear at once"], why });
   }
@@ -179,19 +177,15 @@ interface CheckedLogs {
   polls: number;
   read: number;
   readonly errors: WorkloadFinding[];
-  readonly unseen: Operation[];
-  /** For each event, 1 if it invoked a poll that returned a message. */
-  readonly hasMessages: Uint8Array;
+  readonly unseen: Send[];
 }
 
 function checkLogs(logs: Iterable<Log>, context: Context): CheckedLogs {
-  const hasMessages = new Uint8Array(context.events);
-  const found: CheckedLogs = { logs: 0, polls: 0, read: 0, errors: [], unseen: [], hasMessages };
+  const found: CheckedLogs = { logs: 0, polls: 0, read: 0, errors: [], unseen: [] };
   for (const log of logs) {
     const check = new LogCheck(log, context);
     for (const error of check.run()) found.errors.push(error);
     for (const send of check.listUnseen()) found.unseen.push(send);
-    for (const { op, messages } of log.polls) if (messages.length > 0) hasMessages[op.invoked] = 1;
     found.logs++;
     found.polls += log.polls.length;
     found.read += check.countRead();
@@ -202,7 +196,8 @@ function checkLogs(logs: Iterable<Log>, context: Context): CheckedLogs {
 /** A message with its offset, as returned by a send or a poll. */
 interface Observation {
   readonly offset: number;
-  readonly message: Json;
+  /** The code of the message. */
+  readonly message: number;
   readonly op: Operation;
 }
 
@@ -216,12 +211,15 @@ interface MessageRecord {
   isKept: boolean;
 }
 
-const format = (message: Json): string => JSON.stringify(message);
+const formatMessage = (values: Values, message: number): string =>
+  JSON.stringify(values.value(message));
+
+const nameNode = ({ node }: Operation): string => node ?? "a node";
 
 /** What the check of one log needs to know about the whole history. */
 interface Context {
-  /** The number of its events. */
-  readonly events: number;
+  /** Decodes its messages. */
+  readonly values: Values;
   /** Only the replays after this event show what is kept. */
   readonly readBackFrom: number;
   /** From this event on, the history may lack sends, polls and seeks. */
@@ -235,12 +233,11 @@ class LogCheck {
   readonly #log: Log;
   readonly #context: Context;
   /** The sends that are known to have happened, and those of them whose offset is known too. */
-  readonly #due: readonly Operation[];
-  readonly #acknowledged: readonly Operation[];
+  readonly #due: readonly Send[];
+  readonly #acknowledged: readonly (Send & Observation)[];
   readonly #finalReplays: ReadonlySet<Poll>;
-  readonly #numbers = new Interner();
-  /** By the numbers of the messages. */
-  readonly #records: MessageRecord[] = [];
+  /** By the codes of the messages. */
+  readonly #records = new Map<number, MessageRecord>();
   /** The first observation of each offset. */
   readonly #byOffset = new Map<number, Observation>();
   readonly #errors = new Map<string, WorkloadFinding>();
@@ -249,27 +246,35 @@ class LogCheck {
     const { readBackFrom, committed } = context;
     this.#log = log;
     this.#context = context;
-    this.#due = log.sends.filter(({ type, invoked }) => type === "ok" || committed.has(invoked));
-    this.#acknowledged = this.#due.filter(({ result }) => result !== null);
+    this.#due = log.sends.filter(({ op }) => op.type === "ok" || committed.has(op.invoked));
+    this.#acknowledged = this.#due.filter(
+      (send): send is Send & Observation => send.offset !== null,
+    );
 
     const finalFrom = log.sends.reduce(
-      (last, op) => Math.max(last, completionOf(op)),
+      (last, { op }) => Math.max(last, completionOf(op)),
       readBackFrom,
     );
+    // Most polls have ended before that, and need no look at their operations.
     this.#finalReplays = new Set(
-      log.polls.filter(({ op }) => op.f === "replay" && op.invoked > finalFrom),
+      log.polls.filter(
+        ({ op, completion }) =>
+          completion > finalFrom && op.f === "replay" && op.invoked > finalFrom,
+      ),
     );
   }
 
   /** The number of different messages that the polls returned. Call `run` first. */
   countRead(): number {
-    return sumBy(this.#records, ({ isPolled }) => Number(isPolled));
+    let count = 0;
+    for (const { isPolled } of this.#records.values()) if (isPolled) count++;
+    return count;
   }
 
   /** The acknowledged sends whose messages nobody read, and that no final replay has covered. */
-  listUnseen(): readonly Operation[] {
+  listUnseen(): readonly Send[] {
     if (this.#finalReplays.size > 0) return [];
-    return this.#due.filter(({ value }) => !this.#recordOf(value).isPolled);
+    return this.#due.filter(({ message }) => !this.#recordOf(message).isPolled);
   }
 
   run(): readonly WorkloadFinding[] {
@@ -291,85 +296,103 @@ class LogCheck {
     this.#errors.set(because, { kind, because, proof: [...proof, ...commits] });
   }
 
-  #recordOf(message: Json): MessageRecord {
-    const number = this.#numbers.intern(message);
-    this.#records[number] ??= { send: undefined, first: undefined, isPolled: false, isKept: false };
-    return this.#records[number];
+  #format(message: number): string {
+    return formatMessage(this.#context.values, message);
+  }
+
+  #recordOf(message: number): MessageRecord {
+    let record = this.#records.get(message);
+    if (record === undefined) {
+      record = { send: undefined, first: undefined, isPolled: false, isKept: false };
+      this.#records.set(message, record);
+    }
+    return record;
   }
 
   #checkObservations(): void {
     const { sends, polls } = this.#log;
-    for (const op of sends) this.#recordOf(op.value).send = op;
-    for (const op of this.#acknowledged) this.#observe(op, Number(op.result), op.value);
+    for (const { op, message } of sends) this.#recordOf(message).send = op;
+    for (const send of this.#acknowledged) this.#observe(send, completionOf(send.op));
 
     for (const poll of polls) {
+      const { op, completion, messages } = poll;
       const isFinal = this.#finalReplays.size > 0 && this.#finalReplays.has(poll);
-      for (const pair of poll.messages) {
-        const record = this.#observe(poll.op, pair[0], pair[1]);
+      for (let i = 0; i < messages.count; i++) {
+        const observation = { offset: messages.offsetAt(i), message: messages.messageAt(i), op };
+        const record = this.#observe(observation, completion);
         record.isPolled = true;
         record.isKept ||= isFinal;
       }
     }
   }
 
-  /** Every message that was observed must have been sent, and must have an offset of its own. */
-  #observe(op: Operation, offset: number, message: Json): MessageRecord {
+  /**
+   * Every message that was observed must have been sent, and must have an offset of its own.
+   * `completion` is that of the observing operation.
+   */
+  #observe(observation: Observation, completion: number): MessageRecord {
+    const { offset, message, op } = observation;
     const record = this.#recordOf(message);
     const { send } = record;
-    if (send === undefined && completionOf(op) >= this.#context.missingFrom) return record;
-    if (send === undefined || send.type === "fail" || send.invoked > completionOf(op)) {
+    if (send === undefined && completion >= this.#context.missingFrom) return record;
+    if (send === undefined || send.type === "fail" || send.invoked > completion) {
       const why =
         send?.type === "fail" ? "although its send had failed" : "which was not sent before";
-      const what = `${op.node ?? "a node"} returned message ${format(message)}, ${why}`;
+      const what = `${nameNode(op)} returned message ${this.#format(message)}, ${why}`;
       this.#add("phantom", what, [op]);
       return record;
     }
     // Every reader sees the message, and only the first one says anything new.
     if (record.first?.offset === offset) return record;
 
-    const observation: Observation = { offset, message, op };
     const sameOffset = this.#byOffset.get(offset);
     if (sameOffset === undefined) {
       this.#byOffset.set(offset, observation);
-    } else if (this.#recordOf(sameOffset.message) !== record) {
-      const what = `offset ${offset} has message ${format(sameOffset.message)} and message ${format(message)}`;
+    } else if (sameOffset.message !== message) {
+      const what = `offset ${offset} has message ${this.#format(sameOffset.message)} and message ${this.#format(message)}`;
       this.#add("inconsistent-offset", what, [sameOffset.op, op]);
     }
 
     record.first ??= observation;
     if (record.first.offset !== offset) {
-      const what = `message ${format(message)} has offset ${record.first.offset} and offset ${offset}`;
+      const what = `message ${this.#format(message)} has offset ${record.first.offset} and offset ${offset}`;
       this.#add("duplicate", `${what}; ${RETRY_HINT}`, [record.first.op, op]);
     }
     return record;
   }
 
   #checkSendOrder(): void {
-    const latest = new Map<number, Operation>();
-    for (const op of this.#acknowledged) {
+    const latest = new Map<number, Observation>();
+    for (const send of this.#acknowledged) {
+      const { op, offset, message } = send;
       const before = latest.get(op.process);
-      latest.set(op.process, op);
-      if (before === undefined || Number(before.result) < Number(op.result)) continue;
-      const what = `client ${clientOf(op)} got offset ${Number(before.result)} for message ${format(before.value)}, then offset ${Number(op.result)} for message ${format(op.value)}`;
-      this.#add("nonmonotonic-send", what, [before, op]);
+      latest.set(op.process, send);
+      if (before === undefined || before.offset < offset) continue;
+      const what = `client ${clientOf(op)} got offset ${before.offset} for message ${this.#format(before.message)}, then offset ${offset} for message ${this.#format(message)}`;
+      this.#add("nonmonotonic-send", what, [before.op, op]);
     }
   }
 
-  #checkPoll({ op, from, after, messages }: Poll, offsets: Float64Array): void {
-    const node = op.node ?? "a node";
+  #checkPoll({ op, completion, from, after, messages }: Poll, offsets: Float64Array): void {
+    if (messages.count === 0) return;
     const proof = after === undefined ? [op] : [after, op];
 
     // A missing operation may have moved the client, or polled what nobody else has.
-    const lastEvent = after === undefined ? Number.MAX_VALUE : completionOf(op);
+    const lastEvent = after === undefined ? Number.MAX_VALUE : completion;
     const mayBeginAnywhere = lastEvent >= this.#context.missingFrom;
-    let lowestExpected = mayBeginAnywhere ? (messages[0]?.[0] ?? from) : from;
-    for (const { 0: offset } of messages) {
+    let lowestExpected = mayBeginAnywhere ? messages.offsetAt(0) : from;
+    for (let i = 0; i < messages.count; i++) {
+      const offset = messages.offsetAt(i);
       if (offset < lowestExpected) {
         const before =
           lowestExpected === from
             ? `for a poll from offset ${from}`
             : `after offset ${lowestExpected - 1}`;
-        this.#add("nonmonotonic-poll", `${node} returned offset ${offset} ${before}`, proof);
+        this.#add(
+          "nonmonotonic-poll",
+          `${nameNode(op)} returned offset ${offset} ${before}`,
+          proof,
+        );
         return;
       }
 
@@ -377,7 +400,7 @@ class LogCheck {
       const skipped = hasGap ? offsets[countBelow(offsets, lowestExpected)] : undefined;
       if (skipped !== undefined && skipped < offset) {
         const missed = this.#byOffset.get(skipped)!;
-        const what = `${node} returned offset ${offset} without message ${format(missed.message)} at offset ${skipped} for a poll from offset ${from}`;
+        const what = `${nameNode(op)} returned offset ${offset} without message ${this.#format(missed.message)} at offset ${skipped} for a poll from offset ${from}`;
         this.#add("skip", what, [missed.op, ...proof]);
       }
       lowestExpected = offset + 1;
@@ -397,15 +420,16 @@ class LogCheck {
     const byInvocation = polls
       .filter(({ op }) => op.f === "poll")
       .toSorted((a, b) => a.op.invoked - b.op.invoked);
-    const byCompletion = polls.toSorted((a, b) => completionOf(a.op) - completionOf(b.op));
+    const byCompletion = polls.toSorted((a, b) => a.completion - b.completion);
 
     // `highest` is the highest offset that anybody can have committed by the end of the current
     // poll, or -1 if nothing can have been committed.
     let next = 0;
     let highest = -1;
-    for (const { op, committed } of byCompletion) {
-      while (next < byInvocation.length && byInvocation[next]!.op.invoked < completionOf(op)) {
-        for (const [offset] of byInvocation[next]!.messages) highest = Math.max(highest, offset);
+    for (const { op, completion, committed } of byCompletion) {
+      while (next < byInvocation.length && byInvocation[next]!.op.invoked < completion) {
+        const { messages } = byInvocation[next]!;
+        for (let i = 0; i < messages.count; i++) highest = Math.max(highest, messages.offsetAt(i));
         next++;
       }
 
@@ -415,7 +439,7 @@ class LogCheck {
       const missed = this.#byOffset.get(missedOffset)!;
       const actual =
         highest < 0 ? "nothing had been committed" : `clients had committed at most ${highest}`;
-      const what = `${op.node ?? "a node"} returned the committed offset ${committed}, but ${actual}: readers miss message ${format(missed.message)} at offset ${missedOffset}`;
+      const what = `${nameNode(op)} returned the committed offset ${committed}, but ${actual}: readers miss message ${this.#format(missed.message)} at offset ${missedOffset}`;
       this.#add("committed-too-far", what, [missed.op, op]);
     }
   }
@@ -424,9 +448,9 @@ class LogCheck {
     const [replay] = this.#finalReplays;
     if (replay === undefined) return;
 
-    for (const op of this.#acknowledged) {
-      if (this.#recordOf(op.value).isKept) continue;
-      const what = `message ${format(op.value)} was acknowledged with offset ${Number(op.result)}, but is missing at the end`;
+    for (const { op, offset, message } of this.#acknowledged) {
+      if (this.#recordOf(message).isKept) continue;
+      const what = `message ${this.#format(message)} was acknowledged with offset ${offset}, but is missing at the end`;
       this.#add("lost", what, [op, replay.op]);
     }
   }
