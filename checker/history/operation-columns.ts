@@ -6,6 +6,7 @@
  * Fast checkers read the columns directly. For the others, `History.operations` creates objects.
  */
 
+import { isArray } from "../base/json.js";
 import { isReadStep } from "../model/signatures.js";
 import type { Json } from "./event.js";
 import { Ints, widened } from "./growable.js";
@@ -196,6 +197,40 @@ export function withUnknownOutcome(history: History, rows: readonly number[]): H
 export const rowsByCompletion = (completed: Int32Array): Int32Array =>
   groupRows(completed, findLargest(completed) + 1).rows;
 
+/** A list whose members may be decoded only when they are asked for. */
+export interface ListView {
+  readonly length: number;
+  /** `index` is from 0 to `length - 1`. */
+  at(index: number): Json | undefined;
+}
+
+/**
+ * The result of an operation if it is a list, or else null. `op.result` would keep a decoded copy
+ * of it, and the reads of a large set are most of its history.
+ */
+export function viewResultList(op: Operation): ListView | null {
+  const stored = op instanceof StoredOperation ? op.viewStoredList() : null;
+  if (stored !== null) return stored;
+  const { result } = op;
+  return isArray(result) ? result : null;
+}
+
+class StoredList implements ListView {
+  readonly length: number;
+  readonly #values: Values;
+  readonly #codes: Int32Array;
+
+  constructor(values: Values, code: number) {
+    this.#values = values;
+    this.#codes = values.itemsOf(code);
+    this.length = this.#codes.length;
+  }
+
+  at(index: number): Json {
+    return this.#values.value(this.#codes[index]!);
+  }
+}
+
 /** An operation that reads its fields from the columns. */
 class StoredOperation implements Operation {
   readonly #columns: OperationColumns;
@@ -272,6 +307,14 @@ class StoredOperation implements Operation {
     const code = this.#columns.siblings.get(this.#row);
     // Only lists are stored as siblings.
     return code === undefined ? null : (this.#columns.values.value(code) as readonly Json[]);
+  }
+
+  /** Null unless the column `result` holds the result, and that is a list. */
+  viewStoredList(): ListView | null {
+    const { values, result } = this.#columns;
+    const code = result[this.#row]!;
+    const isStored = this.completed !== null && this.#transaction() === null;
+    return isStored && values.lengthOf(code) !== -1 ? new StoredList(values, code) : null;
   }
 
   toJSON(): Operation {

@@ -1,10 +1,10 @@
 /** Numbers the elements of sets and queues, and collects the operations that add them. */
 
-import { isArray } from "../base/json.js";
 import { formatCount } from "../base/text.js";
 import { Interner } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import type { History, Operation } from "../history/operation.js";
+import { type ListView, viewResultList } from "../history/operation-columns.js";
 import { completionOf, formatSample, SAMPLES_MAX } from "./evidence.js";
 
 /** An element with all operations that add it. */
@@ -62,17 +62,18 @@ export const parseSetReads = (
   | { readonly ok: true; readonly reads: readonly SetRead[] }
   | { readonly ok: false; readonly op: Operation } => {
   const reads: SetRead[] = [];
-  let previous: readonly Json[] = [];
+  let previous: ListView = [];
   for (const op of history.operations) {
     if (op.f !== "read" || op.type !== "ok") continue;
-    const members = op.result ?? [];
-    if (!isArray(members)) return { ok: false, op };
+    const members = viewResultList(op) ?? (op.result === null ? [] : null);
+    if (members === null) return { ok: false, op };
 
     // Most stores keep their order, and a comparison is many times faster than a look-up.
     const previousIds = reads.at(-1)?.ids;
     const ids = new Int32Array(members.length);
     for (let i = 0; i < members.length; i++) {
-      ids[i] = members[i] === previous[i] ? previousIds![i]! : idOf(members[i]!);
+      const member = members.at(i)!;
+      ids[i] = i < previous.length && member === previous.at(i) ? previousIds![i]! : idOf(member);
     }
     reads.push({ op, completed: completionOf(op), ids });
     previous = members;

@@ -7,7 +7,7 @@ import { formatCount } from "../base/text.js";
 import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import { clientOf, type History, type Operation } from "../history/operation.js";
-import { factsOf } from "../history/operation-columns.js";
+import { factsOf, type ListView, viewResultList } from "../history/operation-columns.js";
 import { membersOf } from "../model/set.js";
 import { isCutShort } from "../run/run-record.js";
 import type { CheckResult } from "../verdict.js";
@@ -85,7 +85,7 @@ export const checkEventualSet = (history: History): CheckResult<EventualSetDetai
   // An element that was never acknowledged is due only because some read has returned it.
   const sightings = [...lost]
     .filter((name) => !adds.some(({ type, value }) => type === "ok" && canonical(value) === name))
-    .map((name) => reads.find(({ result }) => membersOf(result).map(canonical).includes(name))!);
+    .map((name) => reads.find((read) => hasElement(read, name))!);
   const proof = [
     ...shown.map(({ op }) => op),
     ...sightings,
@@ -156,16 +156,24 @@ const collectKnownElements = (
   reads: readonly Operation[],
 ): ReadonlyMap<string, Json> => {
   const elements = new Set(adds.filter(({ type }) => type === "ok").map(({ value }) => value));
-  let previous: readonly Json[] = [];
+  let previous: ListView = [];
   for (const read of reads) {
-    const members = membersOf(read.result);
+    const members = viewResultList(read) ?? [];
     for (let i = 0; i < members.length; i++) {
-      if (members[i] !== previous[i]) elements.add(members[i]!);
+      const member = members.at(i)!;
+      if (i >= previous.length || member !== previous.at(i)) elements.add(member);
     }
     previous = members;
   }
   return new Map([...elements].map((value) => [canonical(value), value]));
 };
+
+/** `name` is the canonical form of the element. */
+function hasElement(read: Operation, name: string): boolean {
+  const members = viewResultList(read) ?? [];
+  for (let i = 0; i < members.length; i++) if (canonical(members.at(i)!) === name) return true;
+  return false;
+}
 
 const findMissing = (read: Operation, known: ReadonlyMap<string, Json>): readonly Json[] => {
   const seen = new Set(membersOf(read.result).map(canonical));
