@@ -74,6 +74,11 @@ export class Clocks {
     return this.#budget.steps > this.#budget.stepsMax || this.#entries.length > ENTRIES_MAX;
   }
 
+  /** Charges work that looks at no clock to the same budget. */
+  charge(steps: number): void {
+    this.#budget.steps += steps;
+  }
+
   /** Runs `use`, and then frees the clocks that it has created. */
   temporarily<Result>(use: () => Result): Result {
     const { length } = this.#entries;
@@ -149,12 +154,13 @@ export class Clocks {
   /**
    * Finds in each session the last of `nodes` that is in `past`, unless it is also in `known`, and
    * calls `visit` with it. The latest sessions come first. Stops if `visit` returns true, and returns
-   * whether it did. `nodes` must be ascending.
+   * whether it did. `nodes` must be ascending, and only the first `count` of them are looked at.
    */
   visitLast(
     nodes: Int32Array,
     { past, known }: Difference,
     visit: (node: number) => boolean | void,
+    count = nodes.length,
   ): boolean {
     const { start } = this.#sessions;
     const entries = this.#entries.buffer;
@@ -190,7 +196,7 @@ export class Clocks {
       }
       return false;
     };
-    return past !== known && descend(past, known, this.#rootShift, 0, 0, nodes.length);
+    return past !== known && descend(past, known, this.#rootShift, 0, 0, count);
   }
 
   /**
@@ -208,7 +214,7 @@ export class Clocks {
   ): void {
     const { session, start } = this.#sessions;
     let covered = known;
-    let left = nodes;
+    let left = nodes.length;
     let visits = 0;
     let nextPause = 1;
     let isStopped = false;
@@ -221,10 +227,12 @@ export class Clocks {
 
       nextPause = Math.ceil(PAUSE_GROWTH * visits);
       covered = this.merge(covered, pastOf(node));
-      left = left.subarray(0, countBelow(left, start[session[node]!]!));
+      left = countBelow(nodes, start[session[node]!]!, 0, left);
       return true;
     };
-    while (this.visitLast(left, { past, known: covered }, visitUntilPause)) if (isStopped) return;
+    while (this.visitLast(nodes, { past, known: covered }, visitUntilPause, left)) {
+      if (isStopped) return;
+    }
   }
 
   /** Stores a copy of the branch at `source[from]`, and returns its place. */

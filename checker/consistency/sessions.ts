@@ -106,5 +106,10 @@ export const groupByKey = (
     kind === "writes" ? writer[node] === IS_WRITE : writer[node]! >= 0;
   const wantedKeys = key.map((ofNode, node) => (isWanted(node) ? ofNode : -1));
   const { start, rows } = groupRows(wantedKeys, keys);
-  return (ofKey) => rows.subarray(start[ofKey], start[ofKey + 1]);
+  // Each read asks for the nodes of its key, and creating a view takes longer than searching it.
+  const views = new Map<number, Int32Array>();
+  return (ofKey) => {
+    if (!views.has(ofKey)) views.set(ofKey, rows.subarray(start[ofKey], start[ofKey + 1]));
+    return views.get(ofKey)!;
+  };
 };

@@ -31,6 +31,10 @@ export interface ViewInput {
 export const checkView = (input: ViewInput, viewer: number): ViewAnswer =>
   input.clocks.temporarily(() => new View(input, viewer).run());
 
+const NEVER = -1;
+/** A past that is made of more others than this is completed again in every round. */
+const SOURCES_MAX = 8;
+
 class View {
   readonly #input: ViewInput;
   readonly #viewer: number;
@@ -38,10 +42,18 @@ class View {
   readonly #nodes: Int32Array;
   /** By rank: the past of the node, without itself. */
   readonly #pasts: Int32Array;
-  /** By rank: 1 if the past has more than the given order. */
-  readonly #hasGrown: Uint8Array;
-  /** Whether a past has grown in the current round. */
-  #isChanged = true;
+  /** How often a past has grown. It serves as the time of the following columns. */
+  #growths = 0;
+  /** By rank: when the past last grew, or 0 if it has only the given order. */
+  readonly #grownAt: Int32Array;
+  /** By rank: when the past was last completed, or `NEVER`. */
+  readonly #completedAt: Int32Array;
+  /** By rank: when the writes in the past were last ordered, or `NEVER`. */
+  readonly #orderedAt: Int32Array;
+  /** By rank: the number of pasts that went into the last completion, which are its *sources*. */
+  readonly #sourceCounts: Int32Array;
+  /** For each rank, `SOURCES_MAX` places for the ranks of its sources. */
+  readonly #sources: Int32Array;
 
   constructor(input: ViewInput, viewer: number) {
     const { start, writer } = input.sessions;
@@ -55,7 +67,11 @@ class View {
     }
     this.#nodes = Int32Array.from(nodes).sort();
     this.#pasts = this.#nodes.map((node) => input.given(node));
-    this.#hasGrown = new Uint8Array(nodes.size);
+    this.#grownAt = new Int32Array(nodes.size);
+    this.#completedAt = new Int32Array(nodes.size).fill(NEVER);
+    this.#orderedAt = new Int32Array(nodes.size).fill(NEVER);
+    this.#sourceCounts = new Int32Array(nodes.size);
+    this.#sources = new Int32Array(SOURCES_MAX * nodes.size);
   }
 
   run(): ViewAnswer {
@@ -66,16 +82,38 @@ class View {
     const invoked = nodes.map((node) => sessions.invoked[node]!);
     const ranks = Array.from(nodes.keys()).sort((a, b) => invoked[a]! - invoked[b]! || a - b);
 
-    while (this.#isChanged) {
-      this.#isChanged = false;
+    // Most pasts are final after two rounds, so a round skips what has not changed since the last.
+    for (let growthsBefore = NEVER; growthsBefore !== this.#growths; ) {
+      growthsBefore = this.#growths;
+      clocks.charge(ranks.length);
       for (const rank of ranks) {
-        this.#completePast(rank);
+        if (!this.#isComplete(rank)) this.#completePast(rank);
+        if (clocks.isExhausted) return "budget";
+        if (this.#grownAt[rank]! <= this.#orderedAt[rank]!) continue;
+
+        this.#orderedAt[rank] = this.#growths;
         const precedesItself = clocks.contains(this.#pasts[rank]!, nodes[rank]!);
         if (precedesItself || !this.#orderVisibleWrites(rank)) return "broken";
-        if (clocks.isExhausted) return "budget";
       }
     }
     return "holds";
+  }
+
+  /** Whether neither the past of a node nor one of its sources has grown since it was completed. */
+  #isComplete(rank: number): boolean {
+    const completedAt = this.#completedAt[rank]!;
+    const count = this.#sourceCounts[rank]!;
+    if (this.#grownAt[rank]! > completedAt || count > SOURCES_MAX) return false;
+
+    for (let i = 0; i < count; i++) {
+      if (this.#grownAt[this.#sources[SOURCES_MAX * rank + i]!]! > completedAt) return false;
+    }
+    return true;
+  }
+
+  #addSource(rank: number, source: number): void {
+    const i = this.#sourceCounts[rank]!++;
+    if (i < SOURCES_MAX) this.#sources[SOURCES_MAX * rank + i] = source;
   }
 
   /** Adds the pasts of the preceding nodes to that of a node. */
@@ -88,12 +126,16 @@ class View {
       rank > 0 && sessions.session[nodes[rank - 1]!] === sessions.session[nodes[rank]!];
     const known = hasPrevious ? this.#pasts[rank - 1]! : EMPTY;
     this.#extend(rank, known);
+    this.#completedAt[rank] = this.#growths;
+    this.#sourceCounts[rank] = 0;
+    if (hasPrevious) this.#addSource(rank, rank - 1);
 
     clocks.visitLast(nodes, { past: this.#pasts[rank]!, known }, (node) => {
       // Whoever follows a node has what the given order puts before it already. Under PRAM that
       // does not hold for a read, but a past never ends with a read of another session.
       const other = countBelow(nodes, node);
-      if (this.#hasGrown[other] === 1) this.#extend(rank, this.#pasts[other]!);
+      this.#addSource(rank, other);
+      if (this.#grownAt[other] !== 0) this.#extend(rank, this.#pasts[other]!);
     });
   }
 
@@ -102,8 +144,7 @@ class View {
     if (clocks.covers(this.#pasts[rank]!, more)) return;
 
     this.#pasts[rank] = clocks.merge(this.#pasts[rank]!, more);
-    this.#hasGrown[rank] = 1;
-    this.#isChanged = true;
+    this.#grownAt[rank] = ++this.#growths;
   }
 
   /**
