@@ -65,6 +65,12 @@ export const findMisses = (history: History): readonly Miss[] =>
     .flatMap((register) => (register.isForeign ? [] : findMissesOf(register)))
     .sort((a, b) => a.read.invoked - b.read.invoked);
 
+/** A history may have a miss for every other read, and most of them share this map. */
+const NO_NODES: Miss["lastRight"] = new Map();
+
+/** A miss while the reads are gone through. */
+type OpenMiss = { -readonly [Field in keyof Miss]: Miss[Field] };
+
 function findMissesOf(register: Register): readonly Miss[] {
   const { overwriter, missed, inPlaceBy } = computeReadBounds(register);
   if (missed.every((position) => position === FRESH)) return [];
@@ -74,38 +80,42 @@ function findMissesOf(register: Register): readonly Miss[] {
 
   // Group the stale reads by write and node. `freshByNode` has the position of each node's latest
   // up-to-date read.
-  const misses = new Map<string, Miss & { readonly at: number }>();
+  const missesByNode = new Map<string | null, Map<number, OpenMiss>>();
+  const byPosition = new Map<number, OpenMiss>();
   const freshByNode = new Map<string | null, number>();
   for (const [at, read] of reads.entries()) {
-    if (overwriter[at] === FRESH) freshByNode.set(findAnsweringNode(read), at);
+    const node = findAnsweringNode(read);
+    if (overwriter[at] === FRESH) freshByNode.set(node, at);
     if (missed[at] === FRESH) continue;
 
+    const byWrite = missesByNode.get(node) ?? new Map<number, OpenMiss>();
+    missesByNode.set(node, byWrite);
+    const earlier = byWrite.get(missed[at]!);
+    if (earlier !== undefined) {
+      earlier.reads++;
+      earlier.seenAt = Math.min(earlier.seenAt, endOf(read));
+      continue;
+    }
+
     const write = writes[missed[at]!]!;
-    const id = `${missed[at]} ${findAnsweringNode(read)}`;
-    const first = misses.get(id) ?? {
-      at,
+    const lastRight = [...freshByNode]
+      .map(([other, i]) => [other, reads[i]!.invoked] as const)
+      .filter(([, invoked]) => invoked > endOf(write));
+    const miss: OpenMiss = {
       read,
-      reads: 0,
-      seenAt: Infinity,
+      reads: 1,
+      seenAt: endOf(read),
       write,
       source: inPlaceBy[at] === NOBODY ? null : register.operation(inPlaceBy[at]!),
-      lastRight: new Map(
-        [...freshByNode].flatMap(([node, i]) =>
-          reads[i]!.invoked > endOf(write) ? [[node, reads[i]!.invoked]] : [],
-        ),
-      ),
+      lastRight: lastRight.length === 0 ? NO_NODES : new Map(lastRight),
       caughtUp: null,
       fate: "missing",
     };
-    misses.set(id, {
-      ...first,
-      reads: first.reads + 1,
-      seenAt: Math.min(first.seenAt, endOf(read)),
-    });
+    byWrite.set(missed[at]!, miss);
+    byPosition.set(at, miss);
   }
 
   // Go backwards in the same way, to find the next read that was up to date after each miss.
-  const byPosition = new Map([...misses.values()].map(({ at, ...miss }) => [at, miss]));
   const found: Miss[] = [];
   freshByNode.clear();
   let nextFresh: number | undefined;
@@ -122,15 +132,9 @@ function findMissesOf(register: Register): readonly Miss[] {
     const showsOldWrite = (position: number | undefined): boolean =>
       position !== undefined && sourceEnd[position]! < miss.read.invoked;
     const nextFreshAtNode = freshByNode.get(findAnsweringNode(miss.read));
-    let fate: "missing" | "kept" | "overwritten" = "overwritten";
-    if (nextFresh === undefined) fate = "missing";
-    else if (showsOldWrite(nextFresh)) fate = "kept";
-
-    found.push({
-      ...miss,
-      caughtUp: showsOldWrite(nextFreshAtNode) ? reads[nextFreshAtNode!]!.invoked : null,
-      fate,
-    });
+    if (nextFresh !== undefined) miss.fate = showsOldWrite(nextFresh) ? "kept" : "overwritten";
+    if (showsOldWrite(nextFreshAtNode)) miss.caughtUp = reads[nextFreshAtNode!]!.invoked;
+    found.push(miss);
   }
   return found;
 }
