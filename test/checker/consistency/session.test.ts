@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import { buildSessionAndReadEdges, computeCausalOrder } from "../../../checker/consistency/past.js";
-import { checkSession } from "../../../checker/consistency/session.js";
+import { checkSession, completeWitness } from "../../../checker/consistency/session.js";
 import {
   SESSION_GUARANTEES,
   type SessionGuarantee,
@@ -8,7 +8,9 @@ import {
 import { groupBySession } from "../../../checker/consistency/sessions.js";
 import { checkView } from "../../../checker/consistency/view.js";
 import { createPramInput, saturateView } from "../../../checker/consistency/views.js";
+import { listOperationsAt } from "../../../checker/history/operation.js";
 import { between, type Draw, drawn, forAll, oneOf } from "../../support/drawn.js";
+import { longTest } from "../../support/long-tests.js";
 import { rounds } from "../../support/rounds.js";
 import { cas, history, type Line, r, w } from "../staleness/histories.js";
 import { showProof } from "../workload/shown-proofs.js";
@@ -309,6 +311,22 @@ test("checking a view with clocks gives the same result as with edges, on longer
   });
   console.log(tally);
   expect(Math.min(tally.holds, tally.broken)).toBeGreaterThan(rounds(100));
+});
+
+longTest("the proof in a long history has its links, whether they are near its ends or not", () => {
+  const unrelated = Array<string>(15_000).fill("rz_").join(" ");
+  const ends = ["wx1 wa1", "rb1 rx_"];
+  const link = "ra1 wb1";
+  for (const lines of [
+    [...ends, link, unrelated],
+    [...ends, unrelated, link],
+  ]) {
+    const given = sessions(...lines);
+    const witness = listOperationsAt(given, checkSession(given, "causal").witness);
+    const proof = completeWitness(given, "causal", witness)!;
+    const steps = proof.map(({ f, key }) => `${f[0]}${key}`);
+    expect(steps).toEqual(["wx", "wa", "rb", "rx", "ra", "wb"]);
+  }
 });
 
 test("checking causal memory with clocks gives the same result as with edges, on longer random histories", () => {
