@@ -209,10 +209,29 @@ export interface ListView {
  * of it, and the reads of a large set are most of its history.
  */
 export function viewResultList(op: Operation): ListView | null {
-  const stored = op instanceof StoredOperation ? op.viewStoredList() : null;
-  if (stored !== null) return stored;
+  const stored = op instanceof StoredOperation ? op.viewStoredList() : undecodedLists.get(op);
+  if (stored !== null && stored !== undefined) return stored;
   const { result } = op;
   return isArray(result) ? result : null;
+}
+
+/** A getter makes an operation slower to use, which pays only for a list of about this length. */
+const LONG_LIST = 1000;
+const undecodedLists = new WeakMap<Operation, ListView>();
+
+/** Like `copyOperation`, but a long list stays undecoded until somebody asks for `result`. */
+export function copyWithLazyResult(op: Operation): Operation {
+  const list = op instanceof StoredOperation ? op.viewStoredList() : null;
+  if (list === null || list.length < LONG_LIST) return copyOperation(op);
+
+  const copy: Operation = {
+    ...copyOperation(op, { result: null }),
+    get result() {
+      return op.result;
+    },
+  };
+  undecodedLists.set(copy, list);
+  return copy;
 }
 
 class StoredList implements ListView {

@@ -51,7 +51,8 @@ export const copyOperation = (op: Operation, changes: Partial<Operation> = {}): 
   key: op.key,
   type: op.type,
   value: op.value,
-  result: op.result,
+  // A result that is replaced need not be decoded.
+  result: changes.result === undefined ? op.result : changes.result,
   invoked: op.invoked,
   completed: op.completed,
   invokedTime: op.invokedTime,

@@ -11,6 +11,7 @@ import { isArray } from "../base/json.js";
 import { Interner } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
 import { endOf, type Operation } from "../history/operation.js";
+import { type ListView, viewResultList } from "../history/operation-columns.js";
 import { isSameValue } from "../model/answer.js";
 import { findDisorder, isInOrder, type Ranked } from "./elements.js";
 import type { MonitorAnswer } from "./monitor-answer.js";
@@ -30,16 +31,15 @@ export function findWrongElements(
   operations: readonly Operation[],
 ): readonly Json[] | Exclude<MonitorAnswer, "invalid"> {
   const reads = operations.filter(({ f, type }) => f === "read" && type === "ok");
-  const lists = reads.map(({ result }) => (isArray(result) ? result : []));
-  const whole = lists.reduce<readonly Json[]>(
-    (most, list) => (list.length > most.length ? list : most),
-    [],
-  );
+  const lists = reads.map((op): ListView => viewResultList(op) ?? []);
+  const longest = lists.reduce((most, list) => (list.length > most.length ? list : most), []);
+  const whole = Array.from({ length: longest.length }, (_, i) => longest.at(i)!);
 
   // Every list must be a beginning of the longest one.
   for (const list of lists) {
-    const at = list.findIndex((one, i) => !isSameValue(one, whole[i]!));
-    if (at !== -1) return [list[at]!, whole[at]!];
+    for (let i = 0; i < list.length; i++) {
+      if (!isSameValue(list.at(i)!, whole[i]!)) return [list.at(i)!, whole[i]!];
+    }
   }
 
   // The elements of the longest list get the first numbers, so each number is an index in it.

@@ -6,7 +6,7 @@
 import { addTo } from "../base/lists.js";
 import type { Json } from "../history/event.js";
 import { copyOperation, type History, type Operation } from "../history/operation.js";
-import { columnsOf } from "../history/operation-columns.js";
+import { columnsOf, copyWithLazyResult } from "../history/operation-columns.js";
 import { suggestModel } from "../history/suggest-model.js";
 import { NOT_INVOKED } from "../history/transaction-columns.js";
 import { isRefused } from "../model/answer.js";
@@ -111,10 +111,12 @@ const answeredFalse = (op: Operation): boolean =>
  * plain objects, because models may copy them.
  */
 export function effective(history: History, model: Model<unknown>): readonly Operation[] {
+  // The monitor of lists needs no decoded reads, and they are most of such a history.
+  const copy = builtInName(model) === "list" ? copyWithLazyResult : copyOperation;
   const kept: Operation[] = [];
   for (const stored of history.operations) {
     const isRestored = answeredFalse(stored);
-    const op = isRestored ? copyOperation(stored, { type: "ok" }) : copyOperation(stored);
+    const op = isRestored ? copyOperation(stored, { type: "ok" }) : copy(stored);
     if (op.type === "fail") continue;
     if (isRestored && builtInName(model) !== null && !isRefused(op)) continue;
 

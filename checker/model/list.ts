@@ -3,9 +3,9 @@
  * Initially empty.
  */
 
-import { isArray } from "../base/json.js";
 import { canonical } from "../history/canonical.js";
 import type { Json } from "../history/event.js";
+import { viewResultList } from "../history/operation-columns.js";
 import { INCONSISTENT, type Model } from "./model.js";
 import { BY_ELEMENT } from "./set.js";
 import { MODEL_OPERATIONS } from "./signatures.js";
@@ -24,7 +24,7 @@ export const listModel: Model<readonly Json[]> = {
   identity: (op) => `${op.f} ${canonical(op.f === "read" ? (op.result ?? []) : op.value)}`,
   ...BY_ELEMENT,
   problem: (op) =>
-    op.f === "read" && op.type === "ok" && op.result !== null && !isArray(op.result)
+    op.f === "read" && op.type === "ok" && viewResultList(op) === null && op.result !== null
       ? `read at ${op.invoked} returned ${canonical(op.result)}, expected a list`
       : null,
 };
