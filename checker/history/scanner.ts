@@ -37,7 +37,7 @@ import {
   ZERO,
 } from "./scanner-constants.js";
 import { appendUtf8, decodeUtf8 } from "./utf8.js";
-import { FALSE, type Member, NULL, TEXT_HASH, TRUE, type Values } from "./values.js";
+import { FALSE, NULL, TEXT_HASH, TRUE, type Values } from "./values.js";
 
 export {
   CLOSE_LIST,
@@ -440,33 +440,39 @@ export class Scanner {
   #map(notationsOf?: (name: string) => Notations | null, namespace?: string): number {
     const { notations } = this;
     this.#descend();
-    const members: Member[] = [];
-    let names: Set<string> | undefined;
+    const stack = this.#memberStack;
+    const base = stack.length;
     this.at++;
     if (this.next() === CLOSE_MAP) {
       this.at++;
     } else {
       do {
-        const { at } = this;
-        const written = this.name();
-        let name = this.values.text(written);
-        if (namespace !== undefined && ["keyword", "symbol"].includes(this.#notationAt(at))) {
-          name = name.includes("/") ? name.replace(/^_\//, "") : `${namespace}/${name}`;
-        }
-        if (this.isEdn) notations?.addName(name, this.#notationAt(at), this.line);
-        if (members.length === FEW_MEMBERS) names = new Set(members.map((member) => member[0]));
-        const isRepeated = names?.has(name) ?? members.some((member) => member[0] === name);
-        if (isRepeated) this.fail(`${name} is there twice`);
-        names?.add(name);
-
-        if (notationsOf !== undefined) this.notations = notationsOf(name);
-        const isAsWritten = this.values.value(written) === name;
-        members.push([name, this.code(), isAsWritten ? written : undefined]);
+        // In JSON, every name is a string already.
+        const name = this.isEdn ? this.#nameAsString(namespace) : this.name();
+        stack.push(name);
+        if (notationsOf !== undefined) this.notations = notationsOf(this.values.text(name));
+        stack.push(this.code());
         this.notations = notations;
       } while (this.hasMore(CLOSE_MAP));
     }
     this.#depth--;
-    return this.values.ofMap(members);
+
+    const code = this.values.ofMap(stack.buffer, base, stack.length);
+    stack.length = base;
+    if (typeof code === "string") throw new Malformed(`${code} is there twice`);
+    return code;
+  }
+
+  /** Like `name`, but returns the code of its text, because any value of EDN can be a name. */
+  #nameAsString(namespace: string | undefined): number {
+    const { at } = this;
+    const written = this.name();
+    let name = this.values.text(written);
+    if (namespace !== undefined && ["keyword", "symbol"].includes(this.#notationAt(at))) {
+      name = name.includes("/") ? name.replace(/^_\//, "") : `${namespace}/${name}`;
+    }
+    this.notations?.addName(name, this.#notationAt(at), this.line);
+    return this.values.value(written) === name ? written : this.values.ofName(name);
   }
 
   /** Returns the code of an entry's name, and moves to its value. */
@@ -701,9 +707,6 @@ export class Scanner {
     while (this.at < this.end && !LINE_ENDS.includes(this.bytes[this.at]!)) this.at++;
   }
 }
-
-/** Up to this many members, it is faster to search a map for a name than to build a set. */
-const FEW_MEMBERS = 32;
 
 const LINE_ENDS = [NEWLINE, 0x0d];
 

@@ -66,8 +66,13 @@ const MAP = 2;
 
 const NO_ENTRY = -1;
 
-/** A member of a map. A caller that knows the code of its name saves a look-up. */
-export type Member = readonly [name: string, code: number, codeOfName?: number];
+/** The names of a map as they were given, and how to sort them. */
+interface Shape {
+  /** The codes of the names. */
+  readonly names: readonly number[];
+  /** The positions of the names, in their alphabetical order. */
+  readonly order: readonly number[];
+}
 
 export class Values {
   /** For each entry, whether it is a `TEXT`, a `LIST` or a `MAP`. Entry e has the code -1 - e. */
@@ -99,6 +104,13 @@ export class Values {
   readonly #encoded = new Bytes();
   /** The codes of the names in maps. Most maps have the same few. */
   readonly #names = new Map<string, number>();
+  /**
+   * The shape of the latest map of each size. Most maps repeat the names of an earlier one, and
+   * sorting those takes longer than reading them.
+   */
+  readonly #shapes = new Map<number, Shape>();
+  /** A reusable buffer for `ofMap`. */
+  readonly #sorted = new Ints();
   /** The cache of `value`, by entry. */
   readonly #decoded: (Json | undefined)[] = [];
 
@@ -122,11 +134,12 @@ export class Values {
     }
     // Callers in JavaScript may pass any object, such as a Date, whose content is in no member.
     if (!isPlainObject(value)) return this.code(toJson(value));
-    const members = Object.entries(value).map(([name, member]): [string, number] => [
-      name,
-      this.code(member),
-    ]);
-    return this.ofMap(members);
+    const codes: number[] = [];
+    for (const [name, member] of Object.entries(value)) {
+      codes.push(this.ofName(name), this.code(member));
+    }
+    // The cast is safe, because the names of an object are all different.
+    return this.ofMap(codes, 0, codes.length) as number;
   }
 
   /** The code of a scalar that is not a small integer, given as canonical JSON. */
@@ -172,17 +185,36 @@ export class Values {
     return this.#ofMembers(LIST, codes, start, end);
   }
 
-  /** The code of the map with these members, whose order it changes. */
-  ofMap(members: Member[]): number {
-    const isSorted = members.every(([name], i) => i === 0 || members[i - 1]![0] < name);
-    if (!isSorted) members.sort((a, b) => (a[0] < b[0] ? -1 : 1));
+  /**
+   * The code of the map whose names and values are in turn in codes[start..end-1]. The names must
+   * be strings. If one of them is there twice, it is returned instead.
+   */
+  ofMap(codes: ArrayLike<number>, start: number, end: number): number | string {
+    const size = (end - start) / 2;
+    let shape = this.#shapes.get(size);
+    if (shape === undefined || shape.names.some((name, i) => name !== codes[start + 2 * i])) {
+      const names: number[] = [];
+      for (let at = start; at < end; at += 2) names.push(codes[at]!);
+      const texts = names.map((name) => this.text(name));
+      const order = names.map((_, i) => i).sort((a, b) => (texts[a]! < texts[b]! ? -1 : 1));
+      const twice = order.find((at, i) => i > 0 && names[at] === names[order[i - 1]!]);
+      if (twice !== undefined) return texts[twice]!;
 
-    const codes: number[] = [];
-    for (const member of members) codes.push(member[2] ?? this.#ofName(member[0]), member[1]);
-    return this.#ofMembers(MAP, codes, 0, codes.length);
+      shape = { names, order };
+      this.#shapes.set(size, shape);
+    }
+
+    const sorted = this.#sorted;
+    sorted.length = 0;
+    for (const i of shape.order) {
+      sorted.push(codes[start + 2 * i]!);
+      sorted.push(codes[start + 2 * i + 1]!);
+    }
+    return this.#ofMembers(MAP, sorted.buffer, 0, sorted.length);
   }
 
-  #ofName(name: string): number {
+  /** The code of a string that is the name of a member. */
+  ofName(name: string): number {
     let code = this.#names.get(name);
     if (code === undefined) {
       code = this.code(name);

@@ -32,7 +32,20 @@ test("nested values have the same code exactly if they are equal", () => {
   });
 });
 
-test.each([2, 31, 32, 33, 100])("a map of %i members may repeat none of their names", (count) => {
+test("the order in which the members of a map are given does not matter", () => {
+  const values = new Values();
+  const maps: Json[] = [
+    { a: 1, b: 2 },
+    { b: 2, a: 1 },
+    { b: 1, a: 2 },
+    { b: 2, c: 1 },
+  ];
+  const codes = maps.map((map) => values.code(map));
+  expect(codes.map((code) => codes.indexOf(code))).toEqual([0, 0, 2, 3]);
+  expect(codes.map((code) => values.value(code))).toEqual(maps);
+});
+
+test.each([1, 2, 100])("a map of %i members may repeat none of their names", (count) => {
   const members = Array.from({ length: count }, (_, i) => `"n${i}":1`).join();
   const findProblems = (name: string): string => {
     const event = `{"process":0,"type":"invoke","f":"write","value":{${members},"${name}":2}}\n`;
