@@ -45,7 +45,7 @@ export interface Poll {
 }
 
 /** What a poll returned from one log. */
-export class Messages {
+class Messages {
   readonly count: number;
   readonly #values: Values;
   readonly #list: number;
