@@ -64,8 +64,15 @@ const LIST = 1;
 /** The members of a map are its names and values in turn, sorted by name. */
 const MAP = 2;
 
-/** A member of a map. A caller that knows the code of its name saves a look-up. */
-export type Member = readonly [name: string, code: number, codeOfName?: number];
+const NO_ENTRY = -1;
+
+/** The names of a map as they were given, and how to sort them. */
+interface Shape {
+  /** The codes of the names. */
+  readonly names: readonly number[];
+  /** The positions of the names, in their alphabetical order. */
+  readonly order: readonly number[];
+}
 
 export class Values {
   /** For each entry, whether it is a `TEXT`, a `LIST` or a `MAP`. Entry e has the code -1 - e. */
@@ -85,12 +92,25 @@ export class Values {
    * stays in the CPU cache.
    */
   readonly #texts = new Slots(this.#hash);
-  /** The hash table of the lists and maps. */
+  /**
+   * For each entry, the first list or map of which it is the newest member, or `NO_ENTRY`. Such a
+   * *holder* is found next to entries that were just used. In a large hash table, each level of a
+   * nested value would be a miss of the CPU cache.
+   */
+  readonly #holder = new Ints();
+  /** The hash table of the lists and maps that are no holders. */
   readonly #structures = new Slots(this.#hash);
   /** A reusable buffer for `#ofJson`. */
   readonly #encoded = new Bytes();
   /** The codes of the names in maps. Most maps have the same few. */
   readonly #names = new Map<string, number>();
+  /**
+   * The shape of the latest map of each size. Most maps repeat the names of an earlier one, and
+   * sorting those takes longer than reading them.
+   */
+  readonly #shapes = new Map<number, Shape>();
+  /** A reusable buffer for `ofMap`. */
+  readonly #sorted = new Ints();
   /** The cache of `value`, by entry. */
   readonly #decoded: (Json | undefined)[] = [];
 
@@ -114,11 +134,12 @@ export class Values {
     }
     // Callers in JavaScript may pass any object, such as a Date, whose content is in no member.
     if (!isPlainObject(value)) return this.code(toJson(value));
-    const members = Object.entries(value).map(([name, member]): [string, number] => [
-      name,
-      this.code(member),
-    ]);
-    return this.ofMap(members);
+    const codes: number[] = [];
+    for (const [name, member] of Object.entries(value)) {
+      codes.push(this.ofName(name), this.code(member));
+    }
+    // The cast is safe, because the names of an object are all different.
+    return this.ofMap(codes, 0, codes.length) as number;
   }
 
   /** The code of a scalar that is not a small integer, given as canonical JSON. */
@@ -164,17 +185,36 @@ export class Values {
     return this.#ofMembers(LIST, codes, start, end);
   }
 
-  /** The code of the map with these members, whose order it changes. */
-  ofMap(members: Member[]): number {
-    const isSorted = members.every(([name], i) => i === 0 || members[i - 1]![0] < name);
-    if (!isSorted) members.sort((a, b) => (a[0] < b[0] ? -1 : 1));
+  /**
+   * The code of the map whose names and values are in turn in codes[start..end-1]. The names must
+   * be strings. If one of them is there twice, it is returned instead.
+   */
+  ofMap(codes: ArrayLike<number>, start: number, end: number): number | string {
+    const size = (end - start) / 2;
+    let shape = this.#shapes.get(size);
+    if (shape === undefined || shape.names.some((name, i) => name !== codes[start + 2 * i])) {
+      const names: number[] = [];
+      for (let at = start; at < end; at += 2) names.push(codes[at]!);
+      const texts = names.map((name) => this.text(name));
+      const order = names.map((_, i) => i).sort((a, b) => (texts[a]! < texts[b]! ? -1 : 1));
+      const twice = order.find((at, i) => i > 0 && names[at] === names[order[i - 1]!]);
+      if (twice !== undefined) return texts[twice]!;
 
-    const codes: number[] = [];
-    for (const member of members) codes.push(member[2] ?? this.#ofName(member[0]), member[1]);
-    return this.#ofMembers(MAP, codes, 0, codes.length);
+      shape = { names, order };
+      this.#shapes.set(size, shape);
+    }
+
+    const sorted = this.#sorted;
+    sorted.length = 0;
+    for (const i of shape.order) {
+      sorted.push(codes[start + 2 * i]!);
+      sorted.push(codes[start + 2 * i + 1]!);
+    }
+    return this.#ofMembers(MAP, sorted.buffer, 0, sorted.length);
   }
 
-  #ofName(name: string): number {
+  /** The code of a string that is the name of a member. */
+  ofName(name: string): number {
     let code = this.#names.get(name);
     if (code === undefined) {
       code = this.code(name);
@@ -294,11 +334,23 @@ export class Values {
 
   #ofMembers(kind: number, codes: ArrayLike<number>, start: number, end: number): number {
     let hash = kind;
+    let lowestCode = 0;
     for (let at = start; at < end; at++) {
       hash = Math.imul(hash ^ codes[at]!, 0x9e3779b1) ^ (hash >>> 15);
+      lowestCode = Math.min(lowestCode, codes[at]!);
     }
 
-    const length = end - start;
+    const newest = -1 - lowestCode;
+    if (newest !== NO_ENTRY) {
+      const holder = this.#holder.buffer[newest]!;
+      if (holder === NO_ENTRY) {
+        const entry = this.#addMembers(kind, codes, start, end, hash);
+        this.#holder.buffer[newest] = entry;
+        return -1 - entry;
+      }
+      if (this.#isEntry(holder, kind, codes, start, end, hash)) return -1 - holder;
+    }
+
     const { slots } = this.#structures;
     const mask = slots.length - 1;
     let slot = (hash ^ (hash >>> 15)) & mask;
@@ -307,25 +359,44 @@ export class Values {
     for (;;) {
       const entry = slots[slot]! - 1;
       if (entry === -1) break;
-      if (
-        this.#hash.buffer[entry] === hash &&
-        this.#kind.buffer[entry] === kind &&
-        this.#length.buffer[entry] === length
-      ) {
-        const shift = this.#start.buffer[entry]! - start;
-        let at = start;
-        while (at < end && this.#members.buffer[shift + at] === codes[at]) at++;
-        if (at === end) return -1 - entry;
-      }
+      if (this.#isEntry(entry, kind, codes, start, end, hash)) return -1 - entry;
       slot = (slot + 1) & mask;
     }
 
     // The list or map is new.
-    const from = this.#members.length;
-    for (let at = start; at < end; at++) this.#members.push(codes[at]!);
-    const entry = this.#add(kind, from, length, hash);
+    const entry = this.#addMembers(kind, codes, start, end, hash);
     this.#structures.add(slot, entry);
     return -1 - entry;
+  }
+
+  /** Whether an entry is the list or map with the members codes[start..end-1]. */
+  #isEntry(
+    entry: number,
+    kind: number,
+    codes: ArrayLike<number>,
+    start: number,
+    end: number,
+    hash: number,
+  ): boolean {
+    if (this.#hash.buffer[entry] !== hash || this.#kind.buffer[entry] !== kind) return false;
+    if (this.#length.buffer[entry] !== end - start) return false;
+
+    const shift = this.#start.buffer[entry]! - start;
+    let at = start;
+    while (at < end && this.#members.buffer[shift + at] === codes[at]) at++;
+    return at === end;
+  }
+
+  #addMembers(
+    kind: number,
+    codes: ArrayLike<number>,
+    start: number,
+    end: number,
+    hash: number,
+  ): number {
+    const from = this.#members.length;
+    for (let at = start; at < end; at++) this.#members.push(codes[at]!);
+    return this.#add(kind, from, end - start, hash);
   }
 
   #add(kind: number, start: number, length: number, hash: number): number {
@@ -333,6 +404,7 @@ export class Values {
     this.#start.push(start);
     this.#length.push(length);
     this.#hash.push(hash);
+    this.#holder.push(NO_ENTRY);
     return this.#kind.length - 1;
   }
 }
