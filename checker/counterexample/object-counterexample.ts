@@ -191,7 +191,12 @@ function findLockCauses(
     return isIllegal(proof) && (acquire === undefined || isIllegal([acquire, ...proof]));
   };
   const byEnd = others.toSorted((a, b) => endOf(a) - endOf(b));
-  return takeLatest(byEnd, suffices, budget);
+  const latest = takeLatest(byEnd, suffices, budget);
+  if (latest.length > MINIMIZED_MAX) return latest;
+
+  // Their number has doubled each time, so the earliest may be needless.
+  const first = latest.findLastIndex((_, i) => budget.left > 0 && suffices(latest.slice(i)));
+  return latest.slice(Math.max(0, first));
 }
 
 /**

@@ -56,7 +56,8 @@ describe("counterexamples are proofs, minimal, and small:", () => {
   test.each(MODEL_NAMES)("%s", (name) => {
     const sizes: number[] = [];
     const histories = drawn((draw, shorten) => eventsOf(name, draw, shorten));
-    forAll(histories, ROUNDS, (events) => {
+    // The sizes for a lock vary most, so their quantile takes more histories.
+    forAll(histories, name === "lock" ? 500 + ROUNDS : ROUNDS, (events) => {
       const initial = initialOf(name);
       const history = pairEvents(events);
       const verdict = checkLinearizable(history, {
@@ -83,6 +84,7 @@ describe("counterexamples are proofs, minimal, and small:", () => {
     );
     expect(sizes.length).toBeGreaterThan(ROUNDS / 40);
     expect(quantile(0.5)).toBeLessThanOrEqual(5);
-    expect(quantile(0.95)).toBeLessThanOrEqual(8);
+    // The proof for a lock also has the acquire and the release of the holder before.
+    expect(quantile(0.95)).toBeLessThanOrEqual(name === "lock" ? 10 : 8);
   });
 });
