@@ -8,7 +8,7 @@ import type { JsonObject } from "../base/json.js";
 import { lookUp } from "../base/lists.js";
 import { memoize } from "../base/memoize.js";
 import { addIntegers, type ExactNumber, isExactInteger, isExactNumber } from "../base/numbers.js";
-import { formatCount } from "../base/text.js";
+import { formatCount, formatNumber } from "../base/text.js";
 import type { Json } from "../history/event.js";
 import { clientOf, type History } from "../history/operation.js";
 import type { CheckResult } from "../verdict.js";
@@ -90,7 +90,7 @@ export const checkBank = (history: History, options: BankOptions): CheckResult<B
   return {
     status: "invalid",
     checker,
-    because: `${wrongReads.size} of ${formatCount(reads.length, "read")} returned impossible balances (${kinds.join(", ")}). ${worst.because}`,
+    because: `${formatNumber(wrongReads.size)} of ${formatCount(reads.length, "read")} returned impossible balances (${kinds.join(", ")}). ${worst.because}`,
     witness: collectWitness([...wrongReads]),
     pattern: wrongTotals.length > 0 ? "wrong total" : "impossible balance",
     example: listInvocations(worst.proof),

@@ -7,7 +7,7 @@
  */
 
 import { countBelow } from "../base/lists.js";
-import { formatCount } from "../base/text.js";
+import { formatCount, formatNumber } from "../base/text.js";
 import type { Json } from "../history/event.js";
 import { clientOf, endOf, type History, type Operation } from "../history/operation.js";
 import { RETRY_HINT } from "../sentence.js";
@@ -130,7 +130,7 @@ const check = (history: History, checker: Name): CheckResult<CounterDetails> => 
       : `: the counter went down after client ${clientOf(earlier)} had read ${worst.low} (#${earlier.invoked})`;
   const read = reads.find(({ invoked }) => invoked === worst.invoked)!;
   const hint = isTooHigh ? `; ${RETRY_HINT}` : "";
-  const because = `${errors.length} of ${formatCount(reads.length, "read")} out of bounds; the worst: client ${clientOf(read)} read ${JSON.stringify(worst.value)} (#${worst.invoked}), expected ${worst.low} to ${worst.high}${decrease}${hint}`;
+  const because = `${formatNumber(errors.length)} of ${formatCount(reads.length, "read")} out of bounds; the worst: client ${clientOf(read)} read ${JSON.stringify(worst.value)} (#${worst.invoked}), expected ${worst.low} to ${worst.high}${decrease}${hint}`;
 
   // The additions before the worst read are part of the proof.
   const earlierReads = earlier === undefined ? [] : [earlier];

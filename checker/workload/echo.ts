@@ -1,6 +1,6 @@
 /** Checks that every echo returns what was sent. */
 
-import { formatCount } from "../base/text.js";
+import { formatCount, formatNumber } from "../base/text.js";
 import { canonical } from "../history/canonical.js";
 import type { History } from "../history/operation.js";
 import type { CheckResult } from "../verdict.js";
@@ -39,7 +39,7 @@ export const checkEcho = (history: History): CheckResult<FindingDetails> => {
       details,
     };
   }
-  const because = `${wrong.length} of ${total} had another value than the request: ${first.because}`;
+  const because = `${formatNumber(wrong.length)} of ${total} had another value than the request: ${first.because}`;
   return {
     status: "invalid",
     checker,

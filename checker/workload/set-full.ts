@@ -3,7 +3,7 @@
  * phantom.
  */
 
-import { formatCount } from "../base/text.js";
+import { formatCount, formatNumber } from "../base/text.js";
 import type { Json } from "../history/event.js";
 import { clientOf, endOf, type History, type Operation } from "../history/operation.js";
 import { quantile, sortNumbers } from "../quantile.js";
@@ -126,7 +126,8 @@ export const checkSetFull = (
   if (details.stableCount === 0) {
     return unknownVerdict(checker, "no added element was in the last reads", details);
   }
-  const stale = details.staleCount > 0 ? `, ${details.staleCount} of them after a delay` : "";
+  const stale =
+    details.staleCount > 0 ? `, ${formatNumber(details.staleCount)} of them after a delay` : "";
   const because = `${formatCount(details.stableCount, "element")} appeared and stayed in ${formatCount(details.reads, "read")}${stale}; none was lost or invented`;
   return { status: "valid", checker, because, witness: [], details };
 };
