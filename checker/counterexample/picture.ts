@@ -9,7 +9,7 @@
  * would be invisible.
  */
 
-import { isObject } from "../base/json.js";
+import { isArray, isObject, type JsonObject } from "../base/json.js";
 import type { Json } from "../history/event.js";
 import type { Counterexample, ShownOperation } from "../linearizability/details.js";
 import { markOthers } from "./counterexample.js";
@@ -24,6 +24,8 @@ const SCALE_LABEL = "event";
 /** The most characters of a value in a long and in a short label. */
 const LONG_VALUE_MAX = 16;
 const SHORT_VALUE_MAX = 8;
+/** The offsets of a poll are what its proof is about, so no style shortens them further. */
+const OFFSETS_LABEL_MAX = 50;
 
 /** Label styles from long to short. The first one that fits is used. */
 const STYLES: readonly ((op: ShownOperation, place: number) => string)[] = [
@@ -227,6 +229,46 @@ export function labelByActor(f: string, value: Json): string | null {
   return typeof id === "number" ? `${f}: ${actor} ${id}` : null;
 }
 
+/** Whether a value is a list of steps on logs with the answer of a poll, `["poll", {log: messages}]`. */
+export const hasPolled = (value: Json): boolean => listPolls(value).length > 0;
+
+const listPolls = (value: Json): readonly JsonObject[] =>
+  (isArray(value) ? value : []).flatMap((step) => {
+    const [name, logs = null] = isArray(step) ? step : [];
+    return name === "poll" && isObject(logs) ? [logs] : [];
+  });
+
+/**
+ * Labels an operation that has polled logs by the offsets that it got, such as
+ * `poll log 1 at 0..2,5`. Returns null for other operations.
+ */
+export function labelByOffsets(f: string, value: Json): string | null {
+  if (!hasPolled(value)) return null;
+
+  const logs = listPolls(value)
+    .flatMap((poll) => Object.entries(poll))
+    .flatMap(([log, messages]) =>
+      isArray(messages) && messages.length > 0 ? `log ${log} at ${formatOffsets(messages)}` : [],
+    );
+  const name = f === "poll" ? f : `${f} polls`;
+  return `${name} ${logs.length === 0 ? "nothing" : logs.join(", ")}`;
+}
+
+/** The offsets of messages `[offset, value]` in their order. Consecutive ones become a range. */
+function formatOffsets(messages: readonly Json[]): string {
+  const ranges: { readonly first: Json; last: Json }[] = [];
+  for (const message of messages) {
+    const offset = isArray(message) ? (message[0] ?? null) : null;
+    const range = ranges.at(-1);
+    if (typeof range?.last === "number" && offset === range.last + 1) range.last = offset;
+    else ranges.push({ first: offset, last: offset });
+  }
+  return ranges
+    .map(({ first, last }) => (first === last ? [first] : [first, last]))
+    .map((ends) => ends.map((end) => JSON.stringify(end)).join(".."))
+    .join(",");
+}
+
 /** The labels of operations for which null is a value, and is shown as nil. */
 const SHOWS_NIL = /^(?:read ->|r|get|put|cas|dequeue|pop|poll|peek)$/;
 
@@ -237,6 +279,8 @@ function labelOf(name: string, op: ShownOperation, max: number): string {
   if (f === "write" && value === null) return "delete";
   const actor = labelByActor(name, value);
   if (actor !== null) return actor;
+  const offsets = labelByOffsets(name, value);
+  if (offsets !== null) return clipLine(escapeWide(offsets), OFFSETS_LABEL_MAX);
   const isBare = value === null && !SHOWS_NIL.test(name);
   return isBare
     ? escapeWide(name)

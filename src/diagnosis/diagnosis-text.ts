@@ -2,12 +2,13 @@
  * A diagnosis as plain text, for the terminal, CI, test frameworks, campaigns and the list of runs.
  */
 
-import { formatTable } from "../../checker/base/text.js";
-import { drawOperations } from "../../checker/counterexample/picture.js";
+import { formatCount, formatTable } from "../../checker/base/text.js";
+import { drawOperations, nameRow } from "../../checker/counterexample/picture.js";
 import { listOrderLines } from "../../checker/counterexample/steps.js";
 import { describeVerdict, isEvidence, type RunVerdict } from "../../checker/judge.js";
+import type { ShownOperation } from "../../checker/linearizability/details.js";
 import { sentenceText } from "../../checker/sentence.js";
-import { capitalize, escapeInvisible, formatTransactionSteps } from "./format.js";
+import { capitalize, escapeInvisible, formatOperation, formatTransactionSteps } from "./format.js";
 import {
   abridge,
   describeExample,
@@ -134,7 +135,7 @@ export function formatBriefTable(table: TrialTable | null): readonly string[] {
   return separate(rows[0]!.length > 1 ? formatTable(rows) : []);
 }
 
-/** Draws a picture as a few lines of text. A picture that is too large points to the report. */
+/** Draws a picture as a few lines of text. Operations that are too many to draw are listed. */
 export function drawPicture(picture: Picture, columns: number): readonly string[] {
   if (picture.kind === "replicas") return [];
 
@@ -166,7 +167,41 @@ export function drawPicture(picture: Picture, columns: number): readonly string[
   if (operations.length === 0) return [];
 
   const lines = drawOperations(operations, columns).split("\n");
-  return lines.length > PICTURE_LINES_MAX
-    ? [`  ${operations.length} operations contradict each other: see the HTML report`]
-    : lines;
+  return lines.length > PICTURE_LINES_MAX ? listOperations(operations, columns) : lines;
 }
+
+/**
+ * Lists the operations of a proof with their events. Those that repeat the one before share its
+ * line. A list that is still long keeps its beginning and its end.
+ */
+function listOperations(operations: readonly ShownOperation[], columns: number): readonly string[] {
+  const rows: { readonly text: string; readonly alike: ShownOperation[] }[] = [];
+  for (const op of operations.toSorted((a, b) => a.invoked - b.invoked)) {
+    const what = formatOperation(op, Math.floor(columns / 2));
+    const text = `${nameRow(op)}: ${what}${OUTCOMES[op.type]}`;
+    const last = rows.at(-1);
+    if (last?.text === text && last.alike[0]!.key === op.key) last.alike.push(op);
+    else rows.push({ text, alike: [op] });
+  }
+
+  const lines = rows.map(({ text, alike }) => {
+    const { invoked, completed } = alike.at(-1)!;
+    const times = alike.length === 1 ? "" : `${formatCount(alike.length, "time")}, `;
+    const events = [...new Set([alike[0]!.invoked, completed ?? invoked])];
+    return escapeInvisible(`  ${text} (${times}#${events.join(" to #")})`);
+  });
+  if (lines.length <= 2 * PICTURE_LINES_MAX + 1) return lines;
+
+  const omitted = rows.slice(PICTURE_LINES_MAX, -PICTURE_LINES_MAX).flatMap(({ alike }) => alike);
+  return [
+    ...lines.slice(0, PICTURE_LINES_MAX),
+    `  … ${formatCount(omitted.length, "more operation")}, which kvtest check --html FILE shows`,
+    ...lines.slice(-PICTURE_LINES_MAX),
+  ];
+}
+
+const OUTCOMES: { readonly [type in ShownOperation["type"]]: string } = {
+  ok: "",
+  fail: ", failed",
+  info: ", outcome unknown",
+};

@@ -10,7 +10,7 @@ import {
   truncate,
 } from "../../checker/base/text.js";
 import { markOthers } from "../../checker/counterexample/counterexample.js";
-import { labelByActor } from "../../checker/counterexample/picture.js";
+import { hasPolled, labelByActor, labelByOffsets } from "../../checker/counterexample/picture.js";
 import type { Json } from "../../checker/history/event.js";
 import { clientOf, type Operation } from "../../checker/history/operation.js";
 import type { ShownEdge, ShownTransaction } from "../../checker/isolation/details.js";
@@ -68,6 +68,9 @@ const formatWhole = (op: Pick<ShownOperation, "f" | "type" | "value">, max: numb
 
   const byActor = labelByActor(op.f, op.value);
   if (byActor !== null) return byActor;
+
+  const byOffsets = labelByOffsets(op.f, op.value);
+  if (byOffsets !== null) return truncate(byOffsets, max);
 
   const f = truncate(op.f, max);
   const width = Math.max(VALUE_WIDTH_MIN, max - f.length - 1);
@@ -135,8 +138,8 @@ const formatValue = (json: Json, max: number): string =>
   json === null ? "nil" : formatJson(json, max);
 
 /**
- * Prepares an operation for drawing: with the result for reads and transactions, otherwise with the
- * argument.
+ * Prepares an operation for drawing: with the result for reads, polls and transactions, otherwise
+ * with the argument.
  */
 export const toShownOperation = (op: Operation): ShownOperation => ({
   invoked: op.invoked,
@@ -149,11 +152,11 @@ export const toShownOperation = (op: Operation): ShownOperation => ({
   type: op.type,
   f: op.f,
   key: op.key,
-  value:
-    op.type === "ok" && (showsAnswer(op.f) || readMicroOperations(op.result) !== null)
-      ? op.result
-      : op.value,
+  value: op.type === "ok" && showsResult(op) ? op.result : op.value,
 });
+
+const showsResult = (op: Operation): boolean =>
+  showsAnswer(op.f) || readMicroOperations(op.result) !== null || hasPolled(op.result);
 
 /** Capitalizes the first word of a sentence, unless it is a name such as n2. */
 export const capitalize = (text: string): string =>
