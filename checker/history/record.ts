@@ -6,6 +6,7 @@
  * verifies the prediction by comparing the bytes that precede the value, such as `,"key":`.
  */
 
+import { describeException } from "./exception.js";
 import { FIELD_NUMBERS, HistoryRecord, isData, isTime, isType } from "./history-record.js";
 import type { MicroOperations } from "./micro-operations.js";
 import { Notations } from "./notations.js";
@@ -34,10 +35,15 @@ import {
   QUOTE as QUOTATION_MARK,
   type Scanner,
 } from "./scanner.js";
-import { NEMESIS, NULL, TXN } from "./values.js";
+import { FAIL_WORD, INFO_WORD, NEMESIS, NULL, TXN } from "./values.js";
 
 /** Larger times are dates: nanoseconds (or microseconds) since 1970. */
 const DATE_MIN = 1e15;
+
+/** The member in which Jepsen records what a client has thrown. It stands for a missing `error`. */
+const EXCEPTION = "exception";
+/** The member in which a test of Jepsen numbers its operations. It says nothing about the data. */
+const OPERATION_NUMBER = "op-index";
 
 /** Number of names that are remembered. */
 const MEMBERS_MAX = 64;
@@ -64,6 +70,10 @@ class Member {
   head = Number.NaN;
   /** The last bytes of that text, in the same form. */
   tail = Number.NaN;
+  /** Whether the name is `EXCEPTION`. */
+  isException = false;
+  /** Whether no verdict can depend on the value. */
+  isIgnored = false;
 
   constructor(name = ABSENT, field = UNUSED) {
     this.name = name;
@@ -101,6 +111,8 @@ export class RecordReader {
    * last, because the type says whether its reads have results.
    */
   #deferredAt = -1;
+  /** The code of the exception of the current record, or `ABSENT`. */
+  #exception = ABSENT;
 
   constructor(scanner: Scanner, micro: MicroOperations) {
     this.#scanner = scanner;
@@ -117,6 +129,7 @@ export class RecordReader {
     const { record } = this;
     record.clear();
     this.#deferredAt = -1;
+    this.#exception = ABSENT;
 
     if (scanner.isEdn && scanner.bytes[scanner.at] === HASH) {
       scanner.at++;
@@ -128,6 +141,7 @@ export class RecordReader {
 
     this.hasCalls ??= this.#isCall();
     this.#readMembers();
+    if (this.#exception !== ABSENT) this.#takeException();
     if (this.#deferredAt !== -1) {
       const end = scanner.at;
       scanner.at = this.#deferredAt;
@@ -139,6 +153,18 @@ export class RecordReader {
     // Transactions of calls stay values, because their events are created later.
     const mayBeTransaction = record.f === TXN || this.#micro.isKeyed(record.value);
     if (mayBeTransaction && !this.hasCalls) this.#micro.describe(record);
+  }
+
+  /** An operation that did not succeed, and has no error, gets that of its exception. */
+  #takeException(): void {
+    const { record } = this;
+    const { values } = this.#scanner;
+    const hasError = record.error !== ABSENT && record.error !== NULL;
+    const hasFailed = record.type === FAIL_WORD || record.type === INFO_WORD;
+    // A whole operation without a type would count as a success. With an error, it is refused.
+    const lacksType = record.type === ABSENT;
+    if (hasError || record.process === NEMESIS || !(hasFailed || lacksType)) return;
+    record.error = values.code(describeException(values.value(this.#exception)));
   }
 
   /** Whether the record at the scanner's position has a start time. Keeps the position. */
@@ -289,7 +315,10 @@ export class RecordReader {
       this.#membersByName.clear();
       this.#beforeFirst.following = UNKNOWN;
     }
-    const member = new Member(name, this.#findField(this.#scanner.values.text(name)));
+    const text = this.#scanner.values.text(name);
+    const member = new Member(name, this.#findField(text));
+    member.isException = text === EXCEPTION;
+    member.isIgnored = text === OPERATION_NUMBER;
     member.following = UNKNOWN;
     this.#membersByName.set(name, member);
     return member;
@@ -302,27 +331,35 @@ export class RecordReader {
       return field;
     }
 
-    if (!this.unusedNames.has(name)) this.unusedNames.set(name, this.record.line);
+    const isKnown = name === EXCEPTION || name === OPERATION_NUMBER;
+    if (!isKnown && !this.unusedNames.has(name)) this.unusedNames.set(name, this.record.line);
     return UNUSED;
   }
 
   /** Reads any value of a member at the position `at`, and returns the position after it. */
-  #otherValue(at: number, { field, name }: Member): number {
+  #otherValue(at: number, member: Member): number {
+    const { field } = member;
     const scanner = this.#scanner;
     scanner.at = at;
     scanner.next();
     if (isData(field) && this.record.process !== NEMESIS) scanner.notations = this.notations;
     if (field === VALUE) this.value();
     else if (isTime(field)) this.#readTime(field);
-    else if (field === UNUSED) this.#hashUnused(name, scanner.code());
+    else if (field === UNUSED) this.#takeFurther(member, scanner.code());
     else this.record.set(field, scanner.code());
     scanner.notations = null;
     return scanner.at;
   }
 
-  /** The hashes are summed, so that the order of the members does not matter. */
-  #hashUnused(name: number, code: number): void {
-    if (code === NULL) return;
+  /** Takes the value of a member that has no field. */
+  #takeFurther({ name, isException, isIgnored }: Member, code: number): void {
+    if (code === NULL || isIgnored) return;
+    if (isException) {
+      this.#exception = code;
+      return;
+    }
+
+    // The hashes are summed, so that the order of the members does not matter.
     const hash = Math.imul(code ^ (code >>> 15) ^ 0x5bd1e995, Math.imul(name, 0x9e3779b1) | 1);
     this.record.unused = (this.record.unused + hash) | 0;
   }

@@ -36,3 +36,22 @@ test("a minority of failures, and refusals of a taken lock, are not quoted", () 
   const refused = `${inTurn("acquire nil")}\n${failing("fail", "acquire nil", ["mismatch", "mismatch"])}`;
   expect([few, refused].flatMap((text) => resultOf(text).notes).join()).not.toContain("most");
 });
+
+test.each([
+  [
+    ':exception {:via [{:type java.io.IOException :message "outer"}] :cause "no route"}',
+    "no route",
+  ],
+  [':exception {:via [{:type A :message "outer"} {:type B}] :trace []} :error nil', "outer"],
+  [":exception {:via [{:type java.net.SocketException}]}", "java.net.SocketException"],
+  [':exception "refused"', "refused"],
+  [':error :timeout :exception {:cause "no route"}', "timeout"],
+])("failures with %s are quoted as %s", (members, quoted) => {
+  const failures = [1, 2, 3].flatMap((client) => [
+    `${client} invoke write 2`,
+    `${client} fail write 2 ${members}`,
+  ]);
+  expect(resultOf(`${inTurn("write 1", "read nil -> 1")}\n${events(...failures)}`).notes).toEqual([
+    `most operations did not succeed; the most frequent error was "${quoted}"`,
+  ]);
+});

@@ -113,6 +113,14 @@ describe("an unknown field", () => {
     expect(verdictOf(text.replaceAll(":path b", ":path a"))).toBe("invalid");
     expect(checkHistory(inTurn("write 1 :client a :op b")).notes).toEqual(["not used: client, op"]);
   });
+
+  test("that only numbers Jepsen's operations hides no violation", () => {
+    const text = inTurn("add 1 :op-index 1", "add 1 :op-index 2", "read nil :op-index 3 -> 1");
+    expect(verdictOf(text)).toBe("invalid");
+    expect(verdictOf(text.replaceAll(":op-index 2", ":op-index 2 :path b"))).toMatch(
+      /^refused: the verdict may depend on path, which/,
+    );
+  });
 });
 
 describe("a function", () => {
