@@ -482,7 +482,8 @@ function confirmViolation(asRead: Judged, { history, assumptions, judge }: Readi
         ...judge(current),
         notes: [
           ...judged.notes,
-          `${reading.because}; there is a violation either way, and the proof assumes the more lenient reading`,
+          reading.note ??
+            `${reading.because}; there is a violation either way, and the proof assumes the more lenient reading`,
         ],
       };
     }
@@ -540,9 +541,10 @@ function confirmEmptyTexts(
  * says which of them gives the reason. Default: the first.
  */
 function leaveOpen(judged: Judged, because: string, about?: UnshownModels): Judged {
-  const { checker = judged.verdict.expectedChecks[0], properties } = about ?? {};
+  const checker = about?.checker ?? judged.verdict.expectedChecks[0];
   const verdicts = judged.verdict.verdicts.flatMap((verdict): RunVerdict["verdicts"] => {
     if (verdict.checker === checker) {
+      const properties = about?.properties ?? verdict.properties;
       const named = properties && { properties };
       return [{ status: "unknown", checker, ...named, because, witness: [], details: null }];
     }

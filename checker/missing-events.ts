@@ -15,6 +15,7 @@ import { cutHistory, type History, type Operation } from "./history/operation.js
 import { columnsOf, historyOf, withChanges, withOperations } from "./history/operation-columns.js";
 import type { ReadHistory } from "./history/reader.js";
 import type { FindReading } from "./history/search-readings.js";
+import { suggestModel } from "./history/suggest-model.js";
 import { transactionsOf } from "./history/transactions.js";
 import { isReadStep } from "./model/signatures.js";
 import { completionOf } from "./workload/evidence.js";
@@ -32,13 +33,23 @@ export const assumeMissingOperations =
     const reading = keepEvidence(history, from, workload?.name);
     if (reading === history) return null;
 
-    const because = describeGap(foreign.gap);
+    const because = describeGap(foreign.gap) + (workload === null ? suggestSet(history) : "");
+    const note = `the missing events (first before line ${foreign.gap.line}) do not explain this violation: the proof leaves out whatever they could explain`;
     const remains = reading !== null && judge(reading).some(({ status }) => status === "invalid");
-    return remains ? { history: reading, because } : { history, because, isOpen: true };
+    return remains ? { history: reading, because, note } : { history, because, isOpen: true };
   };
 
 const describeGap = ({ line }: Gap): string =>
   `the indexes show that events are missing (first before line ${line}), and these may explain a violation: check the whole history, or remove "index" with --map if they are only those of other keys or of the nemesis`;
+
+/** The model of a set has `remove`, which may be missing. Only the user knows that the test has none. */
+function suggestSet(history: History): string {
+  const mayOnlyGrow =
+    suggestModel(history) === "set" && columnsOf(history).names.every(isOfGrowingSet);
+  return mayOnlyGrow ? ". If the test never removes an element, add --workload set-full" : "";
+}
+
+const isOfGrowingSet = (f: string): boolean => f === "add" || f === "read";
 
 /**
  * The part of the history that counts whatever operations began from the event `from` on. Returns
@@ -140,7 +151,13 @@ function withoutUnwrittenValues(history: History, from: number): History {
 
   return withChanges(history, (op) => {
     const { f, key, type, value, result } = op;
-    if (type !== "ok" || completionOf(op) < from || !isArray(result)) return {};
+    if (type !== "ok" || completionOf(op) < from) return {};
+
+    // An answer with another element may be that of a later addition, whose invocation is missing.
+    const namesElement = f === "add" && value !== null && typeof result === typeof value;
+    if (namesElement && canonical(result) !== canonical(value)) return { type: "info" };
+
+    if (!isArray(result)) return {};
     if (f === "read") return { result: result.filter((element) => isWritten(key, element)) };
     if (f !== "txn") return {};
 

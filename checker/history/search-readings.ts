@@ -13,6 +13,8 @@ import { columnsOf } from "./operation-columns.js";
 export interface Reading {
   readonly history: History;
   readonly because: string;
+  /** What is said instead of `because` if the reading has a violation too. */
+  readonly note?: string;
   /** Whether the assumption is too unlikely to excuse a violation. It is then only mentioned. */
   readonly isRemote?: boolean;
   /** Whether the violation cannot count until the user has answered, whatever `history` shows. */

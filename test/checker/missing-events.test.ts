@@ -71,6 +71,31 @@ test("without its indexes, a history counts as whole", () => {
   expect(checkHistory(text, { map }).verdict.status).toBe("invalid");
 });
 
+test("a set loses an element only if the user says that nothing removes one", () => {
+  const text = withIndexes(["add 1", "add 2", GAP, "read nil -> [2]"]);
+  expect(checkHistory(text).verdict).toMatchObject({
+    status: "unknown",
+    because: expect.stringMatching(/never removes an element, add --workload set-full$/),
+  });
+  expect(checkHistory(text, OF_SET).verdict.status).toBe("invalid");
+});
+
+test("the answer to a later addition does not acknowledge the one before a gap", () => {
+  const lines = withIndexes(["add 1", "add 2", "add 3", "read nil -> [1 3]"]).split("\n");
+  expect(checkHistory(lines.toSpliced(3, 2).join("\n"), OF_SET).verdict.status).toBe("unknown");
+});
+
+test("an open verdict names its level, and a proven one says that the gap explains nothing", () => {
+  const open = checkHistory(withIndexes([...APPENDS, GAP, read("[1 2 9]")])).verdict;
+  expect(open.verdicts.find(({ checker }) => checker === "isolation")?.properties).toEqual([
+    "strict-serializable",
+  ]);
+
+  const notes = checkHistory(withIndexes([...APPENDS, GAP, read("[1 9]")])).notes.join("\n");
+  expect(notes).toContain("do not explain this violation");
+  expect(notes).not.toContain("may explain");
+});
+
 /** For the values written so far: the next write, and a correct read. */
 type Store = (values: readonly number[]) => readonly [write: string, read: string];
 
