@@ -7,6 +7,7 @@
  * verdict is unknown, and asks the user whether the assumption holds.
  */
 
+import { once } from "es-toolkit";
 import { memoize } from "./base/memoize.js";
 import { errorMessage, formatCount, formatList } from "./base/text.js";
 import { type NamedResults, nameResults } from "./checks.js";
@@ -38,16 +39,20 @@ import {
   judgeHistory,
   type RunVerdict,
 } from "./judge.js";
-import { assumeMissingOperations } from "./missing-events.js";
+import { assumeMissingOperations, describeUninvoked } from "./missing-events.js";
 import type { ModelName } from "./model/models.js";
 import { checkCompletion } from "./run/completion.js";
 import { describeFailures } from "./run/failures.js";
 import { readRunRecord } from "./run/run-record.js";
 import { describeUnknownOperations } from "./unknown-operations.js";
 import {
+  assumeIndependentKeys,
   assumeSeparateClients,
+  assumeUnorderedStart,
   findCheckOfRealTime,
+  findSessionModel,
   findUnshownModels,
+  hasSessions,
   type UnshownModels,
 } from "./unshown-models.js";
 import type { CheckResult } from "./verdict.js";
@@ -109,6 +114,7 @@ export function loadHistory(given: GivenHistory, options: CheckOptions = {}): Re
       map,
       timeUnit,
       workload,
+      allowUnpaired: true,
       keepResults: typeof model === "object",
     });
     if (!read.ok) throw new HistoryError(read.problems);
@@ -231,7 +237,26 @@ export function checkHistory(given: GivenHistory, asked: CheckOptions = {}): Che
   }
 
   const expectation = { expectedChecks, consistency, model, workload };
-  const ofRealTime = findCheckOfRealTime(read, expectation);
+
+  // Without real time, registers can still have a model of sessions, or violate one.
+  const hasRegisters = builtIn === "register" || builtIn === "cas-register";
+  const checkSessions = once(() =>
+    hasRegisters && hasSessions(read) ? checkSequential(read, options) : null,
+  );
+  const findWeaker = (): string | null => {
+    const checked = checkSessions();
+    return checked && findSessionModel(checked.verdict);
+  };
+  const isRefuted =
+    !read.hasRealTime &&
+    expectedChecks.includes("linearizable") &&
+    checkSessions()?.verdict.status === "invalid";
+  if (isRefuted) return checkSessions()!;
+
+  const ofRealTime = findCheckOfRealTime(read, expectation, {
+    verdict: asRead.verdict,
+    findWeaker,
+  });
   let judged = asRead;
   if (ofRealTime !== null) {
     judged = leaveOpen(asRead, ofRealTime.because, ofRealTime);
@@ -239,13 +264,16 @@ export function checkHistory(given: GivenHistory, asked: CheckOptions = {}): Che
     const assumptions = [
       assumeMissingOperations(read, workload),
       assumeSeparateClients(read, expectation),
+      ...(workload === null ? [assumeIndependentKeys] : []),
       ...listAssumptions(read, options, { ...asRead, workload }),
     ];
     judged = confirmViolation(asRead, { history: read.history, assumptions, judge });
   } else if (asRead.verdict.status === "valid") {
     judged = confirmErrors(confirmValid(asRead, read, judge), read, judge);
     if (builtIn === "kv") judged = confirmEmptyTexts(judged, read, judge);
-    const unshown = findUnshownModels(read, asRead.history, expectation);
+    const uninvoked = describeUninvoked(read);
+    if (uninvoked !== null) judged = leaveOpen(asRead, uninvoked);
+    const unshown = findUnshownModels(read, expectation, { history: asRead.history, findWeaker });
     if (unshown !== null) judged = leaveOpen(asRead, unshown.because, unshown);
   }
   // The steps of Kafka's operations name their logs, so further members cannot.
@@ -269,6 +297,16 @@ export function checkHistory(given: GivenHistory, asked: CheckOptions = {}): Che
     notes: [...read.notes, ...assumed, ...notes, ...(failures === undefined ? [] : [failures])],
   };
 }
+
+/** Checks sequential consistency instead of what is expected. It is the strongest model of sessions. */
+const checkSequential = (read: ReadHistory, options: CheckOptions): CheckedHistory =>
+  checkHistory(read, {
+    ...options,
+    expect: undefined,
+    expectedChecks: ["consistency"],
+    consistency: ["sequential"],
+    checkers: [],
+  });
 
 /** @throws HistoryError if the workload, or else the model, does not know some kind of operation */
 export function requireKnownOperations(
@@ -304,7 +342,9 @@ function listAssumptions(
     workload.name === "rw-register" ||
     verdict.expectedChecks.includes("converges");
   if (hasStart && !isStartGiven && test.startsEmpty !== true) {
-    assumptions.push(assumeInitial(proofOf(verdict), isObserved));
+    const proof = proofOf(verdict);
+    const isUnordered = columnsOf(history).lacksInvocations === true;
+    assumptions.push(isUnordered ? assumeUnorderedStart(proof) : assumeInitial(proof, isObserved));
   }
 
   // The checker of logs reports the shapes that it cannot read.

@@ -249,7 +249,8 @@ const REGISTER_CHECKERS: CheckTable = {
       model: options.model,
     }),
   consistency: checkModels,
-  fresh: checkStaleness,
+  fresh: (history) =>
+    columnsOf(history).lacksInvocations === true ? null : checkStaleness(history),
 };
 
 /** Checkers that decide whether the database was tested. */

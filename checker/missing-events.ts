@@ -9,6 +9,7 @@
  */
 
 import { isArray, type Json } from "./base/json.js";
+import { formatCount } from "./base/text.js";
 import { canonical } from "./history/canonical.js";
 import type { Gap } from "./history/history-builder.js";
 import { cutHistory, type History, type Operation } from "./history/operation.js";
@@ -38,6 +39,13 @@ export const assumeMissingOperations =
     const remains = reading !== null && judge(reading).some(({ status }) => status === "invalid");
     return remains ? { history: reading, because, note } : { history, because, isOpen: true };
   };
+
+/** Why a history that is valid without its unpaired completions is no pass. Null if it has none. */
+export function describeUninvoked({ foreign }: ReadHistory): string | null {
+  const { gap, uninvoked = 0 } = foreign ?? {};
+  if (gap === undefined || uninvoked === 0) return null;
+  return `the indexes show that events are missing (first before line ${gap.line}), so ${formatCount(uninvoked, "answer")} without an invocation could not be checked: check the whole history`;
+}
 
 const describeGap = ({ line }: Gap): string =>
   `the indexes show that events are missing (first before line ${line}), and these may explain a violation: check the whole history, or remove "index" with --map if they are only those of other keys or of the nemesis`;

@@ -14,6 +14,7 @@ import {
   locateInOneTrial,
   locateInTrial,
 } from "../finding.js";
+import { NO_REAL_TIME } from "../history/no-invocations.js";
 import { type History, listOperationsAt } from "../history/operation.js";
 import { columnsOf, FAIL, OK } from "../history/operation-columns.js";
 import { finishSentence } from "../sentence.js";
@@ -74,7 +75,7 @@ function decideModels(
   const stepsMax = othersStepsMax ?? options.stepsMax ?? STEPS_MAX;
   const found = new Map<ConsistencyName, ModelFinding>();
   const notApplicable = explainNotApplicable(history);
-  const { count } = columnsOf(history);
+  const { count, lacksInvocations } = columnsOf(history);
   const statusOf = (model: ConsistencyName): Validity => found.get(model)?.status ?? "unknown";
 
   // A weaker model can refute an expectation or explain its violation, and a stronger one prove it.
@@ -90,6 +91,9 @@ function decideModels(
   const checkModel = (model: ConsistencyName): ModelResult => {
     const share = SHARES[model] ?? DEFAULT_SHARE;
     if (model === "linearizable" && options.linearizable !== undefined) return options.linearizable;
+    if (lacksInvocations === true && (model === "regular" || model === "safe")) {
+      return unknown(NO_REAL_TIME);
+    }
     if (isNeeded(model)) {
       const usual = Math.ceil(share * (options.stepsMax ?? STEPS_MAX + NEEDED_STEPS * count));
       return checkConsistency(history, model, { stepsMax: expectedStepsMax ?? usual });

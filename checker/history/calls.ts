@@ -45,6 +45,10 @@ export class CallTable {
   hasTypes: boolean | null = null;
   /** Whether any call names its client. */
   hasClients = false;
+  /** Whether the times order no two calls, and cannot be those of calls that really overlapped. */
+  lacksOrder = false;
+  /** Whether some client was split into copies, so that the order of its calls is lost. */
+  hasSplitClients = false;
   readonly #input: CallSinks;
   /**
    * The fields of all calls, `WIDTH` numbers for each. Calls are numbered in the order of `take`.
@@ -132,6 +136,14 @@ export class CallTable {
     const { kept, all } = this.#findTouching(order);
     const { clients, notes } = this.#assignClients(order, kept);
 
+    // The calls of a single client are in order even if all of them touch.
+    if (this.#allOverlap() && kept.size < count - 1) {
+      this.lacksOrder = this.#hasMadeUpTimes(all);
+      if (!this.lacksOrder && all.size === 0) {
+        notes.push("each operation overlaps all others, so their times rule out no order");
+      }
+    }
+
     // Emit the events. Remember which row the builder gives to each call.
     const record = new HistoryRecord();
     const rows = new Int32Array(count);
@@ -156,6 +168,29 @@ export class CallTable {
       this.strictOrder = events;
     }
     return notes;
+  }
+
+  /** Whether some call has ended, but none before another one began. */
+  #allOverlap(): boolean {
+    const lastStart = this.#startTimes.reduce((a, b) => Math.max(a, b), -Infinity);
+    const firstEnd = this.#endTimes.reduce((a, b) => Math.min(a, b), Infinity);
+    return Number.isFinite(firstEnd) && firstEnd >= lastStart;
+  }
+
+  /**
+   * For calls that all overlap: whether that is due to their times instead of the test. Clients can
+   * really make one call each at once. But such calls take time, and no client has a second one.
+   * Where no clients are named, the sign is that all calls have the same times.
+   */
+  #hasMadeUpTimes(touching: ReadonlyMap<number, number>): boolean {
+    const [start] = this.#startTimes;
+    const ends = this.#endTimes.filter(Number.isFinite);
+    const hasSameTimes =
+      this.#startTimes.every((time) => time === start) && ends.every((time) => time === ends[0]);
+    if (hasSameTimes && (ends[0] === start || !this.hasClients)) return true;
+
+    // Calls touch only if every client makes one at a time.
+    return this.hasSplitClients && touching.size === 0;
   }
 
   /**
@@ -277,6 +312,7 @@ export class CallTable {
     /** For each client, the latest call of each of its copies. Copy 0 is the client itself. */
     const latestCalls = new Map<number, number[]>();
     let overlapping = 0;
+    let overlapsAnswered = false;
     let unnamed = 0;
 
     for (const call of order) {
@@ -294,11 +330,14 @@ export class CallTable {
           this.#endTimes[other]! < this.#startTimes[call]! || predecessors.get(call) === other,
       );
       const copy = free === -1 ? calls.length : free;
+      // A client may give up on a call without an end, and is then rightly a new one.
+      overlapsAnswered ||= copy > 0 && Number.isFinite(this.#endTimes[calls[copy - 1]!]);
       calls[copy] = call;
       clients[call] = copy === 0 ? process : values.code(`${values.text(process)} (${copy + 1})`);
       if (copy > 0) overlapping++;
     }
 
+    this.hasSplitClients = overlapsAnswered;
     const notes: string[] = [];
     if (unnamed > 0) {
       notes.push(`${unnamed} operations name no client; each counts as a separate client`);

@@ -7,11 +7,16 @@
  * of order. A violation of these is an invalid input with a line number, never a verdict. Unusual
  * but harmless input is accepted and counted in `Irregularities`.
  *
+ * The file of another tool may have no invocations at all. With `allowUnpaired`, it may also have
+ * unpaired events if its indexes show that others are missing. Only the end of the file shows either,
+ * so the problems of such events wait until then.
+ *
  * Fields of records are codes (`values.ts`). A *row* is the position of an operation in the table.
  * A *slot* is the position of a process in the builder's own columns, such as `#openRow`.
  */
 
-import { answerOf, signatureOf } from "../model/signatures.js";
+import { formatCount, formatNumber } from "../base/text.js";
+import { answerOf, returnsValue, signatureOf } from "../model/signatures.js";
 import { takeChosenValue } from "./chosen-values.js";
 import { CodeNumbers, Keys } from "./elements.js";
 import type { EventType, Json } from "./event.js";
@@ -22,7 +27,7 @@ import { faultsOf, type NemesisEvent, runEventsOf } from "./nemesis-events.js";
 import { DUMP, type History, isProbe, PROBE } from "./operation.js";
 import { FAIL, INFO, NO_KEY, OK, OperationTable } from "./operation-columns.js";
 import { Pairing } from "./pair.js";
-import { Problems } from "./problems.js";
+import { type Problem, Problems } from "./problems.js";
 import { ABSENT } from "./record-constants.js";
 import { NANOSECONDS, type TimeUnit } from "./time-units.js";
 import type { TransactionBuilder } from "./transaction-builder.js";
@@ -66,6 +71,8 @@ const NO_SLOT = -1;
 /** The result of `#nameOf` for a record whose `f` is invalid. */
 const INVALID_NAME = -1;
 
+const UNMATCHED = '"process" is missing, and the event completes an operation that was not invoked';
+
 /** The first event after some that are missing, and its line. */
 export interface Gap {
   readonly event: number;
@@ -94,8 +101,12 @@ export interface Irregularities {
   readonly named: ReadonlyMap<string, number>;
   /** Number of clients that continued after an operation with an unknown outcome. */
   readonly resumed: number;
-  /** Number of transactions without an invocation. */
+  /** Number of operations without an invocation that are in the history. */
   readonly completions: number;
+  /** Number of completions that were left out, because their invocations may be in a gap. */
+  readonly uninvoked: number;
+  /** Number of operations after which their client went on, with a gap in between. */
+  readonly uncompleted: number;
   /** Whether the events do not name their clients. */
   readonly unnamed: boolean;
   /** Number of skipped records by kind. */
@@ -106,6 +117,8 @@ interface BuilderOptions {
   readonly keepResults: boolean;
   /** Whether the file contains all events, so that a missing index is a lost line. */
   readonly isComplete: boolean;
+  /** Whether a gap in the indexes may have the other half of an operation. */
+  readonly allowUnpaired: boolean;
   /** Is asked at the first event. Returns null if the unit of the times is not known. */
   readonly findTimeUnit: (hasIndex: boolean) => TimeUnit | null;
 }
@@ -129,6 +142,7 @@ export class HistoryBuilder {
   readonly #micro: MicroOperations;
   readonly #transactions: TransactionBuilder;
   readonly #isComplete: boolean;
+  readonly #allowUnpaired: boolean;
   readonly #findTimeUnit: BuilderOptions["findTimeUnit"];
   /** Assigns a slot to each process. The following columns are indexed by slots. */
   readonly #processes = new Keys();
@@ -188,17 +202,30 @@ export class HistoryBuilder {
   #backwards = 0;
   #backwardsBy = 0;
   #resumed = 0;
+  #completions = 0;
+  #uninvoked = 0;
+  #uncompleted = 0;
 
   #hasInvocations = false;
-  /** Number of transactions without an invocation. */
-  #completions = 0;
+  /** The number of events in the first gap after the first line. */
+  #firstGapSize = 0;
+  /** The first event after the latest gap that may explain an unpaired event, or -1. */
+  #latestGap = -1;
+  /** The problems of the unpaired events that a gap explains, unless the file must be whole. */
+  readonly #unpaired: Problem[] = [];
+  /**
+   * The completions before the first invocation, other than transactions: the row and the problem
+   * of the first one, and whether a gap precedes it. Null if there are none.
+   */
+  #leading: { readonly row: number; readonly problem: Problem; readonly hasGap: boolean } | null =
+    null;
 
   constructor(
     values: Values,
     transactions: TransactionBuilder,
     micro: MicroOperations,
     problems: Problems,
-    { isComplete, keepResults, findTimeUnit }: BuilderOptions,
+    { isComplete, allowUnpaired, keepResults, findTimeUnit }: BuilderOptions,
   ) {
     this.keepResults = keepResults;
     this.#values = values;
@@ -206,6 +233,7 @@ export class HistoryBuilder {
     this.#micro = micro;
     this.problems = problems;
     this.#isComplete = isComplete;
+    this.#allowUnpaired = allowUnpaired;
     this.#findTimeUnit = findTimeUnit;
     this.table = new OperationTable(values);
     this.#dumpCode = values.code(DUMP);
@@ -380,7 +408,7 @@ export class HistoryBuilder {
 
     const gap = this.#findGap(leftOut);
     this.#missing = Math.max(0, this.#missing - leftOut);
-    if (this.#missing > 0 && !this.isBroken) this.#checkMissing();
+    if (!this.isBroken) this.#checkMissing(gap);
     if (this.#transactions.count > 0) this.#checkNonTransactions();
     if (this.#transactions.count > 0 && !this.isRun) this.#checkKeysOfTransactions();
     return {
@@ -395,6 +423,8 @@ export class HistoryBuilder {
       named,
       resumed: this.#resumed,
       completions: this.#completions,
+      uninvoked: this.#uninvoked,
+      uncompleted: this.#uncompleted,
       unnamed: this.#hasProcess === false,
       skipped: this.#skipped,
     };
@@ -409,23 +439,35 @@ export class HistoryBuilder {
   }
 
   /**
-   * Reports gaps in the indexes as lost lines, unless the events may have been left out on purpose.
-   * Some tools remove the events of the nemesis, which come in pairs. Such a file has no faults, an
-   * even number of missing events and no open operation. A file whose transactions have no
-   * invocations may have gaps too. Jepsen's history of one independent key lacks any number of
-   * events, but only whole operations.
+   * kvtest records every event of a run, so there a gap in the indexes is damage. And without a
+   * gap, as when `--map` has left out half of an operation, nothing explains an unpaired event.
    */
-  #checkMissing(): void {
+  #checkMissing(gap: Gap | undefined): void {
+    const mustBeWhole = this.#isComplete || this.isRun;
+    if (this.#missing > 0 && (mustBeWhole || !this.#mayBeSelection())) {
+      const later = this.#missing - this.#firstGapSize;
+      const more = later > 0 ? `, and ${formatNumber(later)} more later` : "";
+      const message = `"index" skips ${formatCount(this.#firstGapSize, "event")}${more}: lines are missing`;
+      this.problems.add(this.#missingAt, message);
+    } else if (mustBeWhole || gap === undefined) {
+      const leading = mustBeWhole && this.#leading !== null ? [this.#leading.problem] : [];
+      for (const { line, message } of [...leading, ...this.#unpaired])
+        this.problems.add(line, message);
+    }
+  }
+
+  /**
+   * Whether the missing events may have been left out on purpose. Some tools remove the events of
+   * the nemesis, which come in pairs. Such a file has no faults, an even number of missing events
+   * and no open operation. A file without invocations may have gaps too. Jepsen's history of one
+   * independent key lacks any number of events, but only whole operations.
+   */
+  #mayBeSelection(): boolean {
+    if (this.#allowUnpaired || this.#completions > 0) return true;
+
     const mayLackOnlyNemesis = this.#nemesis.length === 0 && this.#missing % 2 === 0;
     const hasOpenOperation = this.#openRow.view().some((openRow) => openRow >= 0);
-    const mayBeSelection = (mayLackOnlyNemesis || this.isJepsen) && !hasOpenOperation;
-    if ((mayBeSelection || this.#completions > 0) && !this.#isComplete) return;
-
-    const events = this.#missing === 1 ? "event" : "events";
-    this.problems.add(
-      this.#missingAt,
-      `"index" skips ${this.#missing} ${events}: lines are missing`,
-    );
+    return (mayLackOnlyNemesis || this.isJepsen) && !hasOpenOperation;
   }
 
   /** In a history of transactions, reports each `txn` whose steps could not be read. */
@@ -484,6 +526,7 @@ export class HistoryBuilder {
       this.#hasTime = !Number.isNaN(time);
       this.#firstIndex = index >= 0 ? index : 0;
       this.#nextIndex = this.#firstIndex;
+      if (this.#firstIndex > 1 && this.#allowUnpaired) this.#latestGap = 0;
       this.#time = this.#hasTime ? time : 0;
       const unit = this.#findTimeUnit(this.#hasIndex);
       this.#timeScale = unit === null ? 0 : NANOSECONDS[unit];
@@ -566,7 +609,9 @@ export class HistoryBuilder {
     if (this.#missing === 0) {
       this.#missingAt = record.line;
       this.#missingFrom = this.#events - 1;
+      this.#firstGapSize = index - this.#nextIndex;
     }
+    if (this.#allowUnpaired) this.#latestGap = this.#events - 1;
     this.#missing += index - this.#nextIndex;
     this.#nextIndex = index + 1;
   }
@@ -647,13 +692,12 @@ export class HistoryBuilder {
       const [slot] = found[0]!;
       return slot;
     }
+    const mayLackInvocation = !this.#hasInvocations || this.#latestGap !== -1;
+    if (found.length === 0 && mayLackInvocation) return this.#idleSlot();
 
     const openLines = found.map(([, row]) => lines.buffer[invoked[row]!]).join(", ");
-    const message =
-      found.length === 0
-        ? "completes an operation that was not invoked"
-        : `completes one of ${found.length} operations, invoked on lines ${openLines}`;
-    this.#reportInvalid(record, `"process" is missing, and the event ${message}`);
+    const ambiguous = `"process" is missing, and the event completes one of ${found.length} operations, invoked on lines ${openLines}`;
+    this.#reportInvalid(record, found.length === 0 ? UNMATCHED : ambiguous);
     return NO_SLOT;
   }
 
@@ -693,15 +737,86 @@ export class HistoryBuilder {
   }
 
   #invoke(record: HistoryRecord, event: number, slot: number): void {
+    if (!this.#hasInvocations) this.#takeFirstInvocation();
+    this.#open(record, event, slot);
+  }
+
+  /** The file has invocations after all, so the completions before this one are unpaired. */
+  #takeFirstInvocation(): void {
     this.#hasInvocations = true;
+    if (this.#leading === null) return;
+
+    const { row, problem, hasGap } = this.#leading;
+    this.#leading = null;
+    if (!hasGap || this.#transactions.count > 0) {
+      this.problems.add(problem.line, problem.message);
+      return;
+    }
+
+    this.#unpaired.push(problem);
+    this.#uninvoked += this.#completions;
+    this.#completions = 0;
+    this.table.truncate(row);
+    this.table.lacksInvocations = false;
+  }
+
+  /** Takes an event that begins an operation while its process has an open one. */
+  #takeSecondInvocation(record: HistoryRecord, slot: number): void {
+    const { f, names, invoked } = this.table;
+    const row = this.#openRow.buffer[slot]!;
+    const open = `its ${names.names[f[row]!]} of ${this.#placeOf(invoked[row]!)} has not completed`;
+    const message = `process ${this.#quote(record.process)} begins an operation while ${open}: a process can have only one open operation`;
+    if (this.#latestGap <= invoked[row]!) {
+      this.#reportInconsistent(record, message);
+      return;
+    }
+
+    // The open operation keeps its unknown outcome, which ends its process.
+    this.#unpaired.push({ line: record.line, message });
+    this.#uncompleted++;
+    this.#processNumbers.buffer[slot] = this.#newNumber(null);
+  }
+
+  /** Takes a completion whose process has no open operation. */
+  #takeUninvoked(record: HistoryRecord, event: number, slot: number): void {
+    const hasGap = this.#latestGap !== -1;
+    if (this.#hasInvocations) {
+      const problem = this.#describeUninvoked(record);
+      if (hasGap) this.#leaveOut(problem);
+      else this.#reportInconsistent(record, problem.message);
+      return;
+    }
+
+    // The completion stands for the invocation too. The value of a read is then only its result.
+    const { table } = this;
+    const row = table.count;
+    this.#leading ??= { row, problem: this.#describeUninvoked(record), hasGap };
+    this.#open(record, event, slot);
+    if (table.count === row) return;
+
+    if (returnsValue(table.names.names[table.f[row]!]!)) table.value[row] = NULL;
+    table.lacksInvocations = true;
+    this.#completions++;
+    this.#complete(record, event, slot);
+  }
+
+  #describeUninvoked({ line, process, type }: HistoryRecord): Problem {
+    if (!this.hasClients) return { line, message: UNMATCHED };
+    const message = `process ${this.#quote(process)} completes an operation (${this.#values.text(type)}) that it has not invoked`;
+    return { line, message };
+  }
+
+  /** Leaves out a completion whose invocation may be in a gap. */
+  #leaveOut(problem: Problem): void {
+    this.#unpaired.push(problem);
+    this.#uninvoked++;
+  }
+
+  /** Adds the row of an operation that begins with this event. */
+  #open(record: HistoryRecord, event: number, slot: number): void {
     const openRow = this.#openRow.buffer[slot]!;
     if (openRow >= 0) {
-      const { f, names } = this.table;
-      const open = `its ${names.names[f[openRow]!]} of ${this.#placeOf(this.table.invoked[openRow]!)} has not completed`;
-      this.#reportInconsistent(
-        record,
-        `process ${this.#quote(record.process)} begins an operation while ${open}: a process can have only one open operation`,
-      );
+      this.#takeSecondInvocation(record, slot);
     } else if (openRow === RETIRED) {
       this.#processNumbers.buffer[slot] = this.#newNumber(null);
       this.#resumed++;
@@ -736,10 +851,7 @@ export class HistoryBuilder {
     const { type } = record;
     const row = this.#openRow.buffer[slot]!;
     if (row < 0) {
-      this.#reportInconsistent(
-        record,
-        `process ${this.#quote(record.process)} completes an operation (${this.#values.text(type)}) that it has not invoked`,
-      );
+      this.#takeUninvoked(record, event, slot);
       return;
     }
 
@@ -747,7 +859,7 @@ export class HistoryBuilder {
     const isTransaction = table.transaction.length > row && table.transaction.buffer[row] !== -1;
     // Equal codes are the usual case. Other codes may still name the same operation and key.
     const hasSameCodes = record.f === this.#invokedF[slot] && record.key === this.#invokedKey[slot];
-    if (!isTransaction && !hasSameCodes && !this.#matches(record, row)) return;
+    if (!isTransaction && !hasSameCodes && !this.#matches(record, row, slot)) return;
 
     if (type === OK_WORD) table.type[row] = OK;
     else if (type === FAIL_WORD) table.type[row] = FAIL;
@@ -807,7 +919,7 @@ export class HistoryBuilder {
   }
 
   /** Whether a completion has the same f and key as its invocation, if it has them at all. */
-  #matches(record: HistoryRecord, row: number): boolean {
+  #matches(record: HistoryRecord, row: number, slot: number): boolean {
     const { table } = this;
     const f = record.f === ABSENT ? table.f[row]! : this.#nameOf(record);
     const key = record.key === ABSENT ? table.key[row]! : this.#keyOf(record);
@@ -816,10 +928,16 @@ export class HistoryBuilder {
       const completed = this.#describe(f, key);
       const invoked = this.#describe(table.f[row]!, table.key[row]!);
       const place = this.#placeOf(table.invoked[row]!);
-      this.#reportInconsistent(
-        record,
-        `process ${this.#quote(record.process)} completes ${completed} but had invoked ${invoked} on ${place}`,
-      );
+      const who = this.hasClients ? `process ${this.#quote(record.process)}` : "a client";
+      const message = `${who} completes ${completed} but had invoked ${invoked} on ${place}`;
+      if (this.#latestGap > table.invoked[row]!) {
+        // The gap may have the completion of the one operation, and the invocation of the other.
+        this.#leaveOut({ line: record.line, message });
+        this.#uncompleted++;
+        this.#openRow.buffer[slot] = RETIRED;
+      } else {
+        this.#reportInconsistent(record, message);
+      }
     }
     return false;
   }
@@ -848,7 +966,12 @@ export class HistoryBuilder {
     // the steps of the request then say what may have happened.
     const isAnswer = this.#transactions.complete(this.table.transaction.buffer[row]!, record.line);
     if (!isAnswer && record.type === OK_WORD) {
-      this.#reportInconsistent(record, describeOtherSteps(this.#placeOf(this.table.invoked[row]!)));
+      const invoked = this.table.invoked[row]!;
+      const gap =
+        this.#latestGap > invoked
+          ? `; "index" skips events before ${this.#placeOf(this.#latestGap)}, so it may answer a later transaction`
+          : "";
+      this.#reportInconsistent(record, describeOtherSteps(this.#placeOf(invoked)) + gap);
     }
   }
 

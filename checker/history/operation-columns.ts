@@ -76,6 +76,11 @@ export interface OperationColumns {
   readonly seeks: ReadonlySet<number> | null;
   /** Set in a reading that assumes further operations from this event on (`missing-events.ts`). */
   readonly missingFrom?: number;
+  /**
+   * Whether the file has only the completions of operations other than transactions. `invoked` is
+   * then the same as `completed`, and only the order within each client is known.
+   */
+  readonly lacksInvocations?: boolean;
   /** Returns a row as an object. */
   operation(row: number): Operation;
   /** The line of each event. Empty if the history was not read from a file. */
@@ -89,7 +94,7 @@ export interface OperationColumns {
 /** What a file says beyond its operations. It also holds for any selection or change of them. */
 type FileFacts = Pick<
   OperationColumns,
-  "initial" | "finalReads" | "seeks" | "missingFrom" | "lines"
+  "initial" | "finalReads" | "seeks" | "missingFrom" | "lacksInvocations" | "lines"
 >;
 
 const columnsByHistory = new WeakMap<History, OperationColumns>();
@@ -99,8 +104,8 @@ const inheritedFacts = new WeakMap<History, FileFacts>();
 export function factsOf(history: History): FileFacts {
   const inherited = inheritedFacts.get(history);
   if (inherited !== undefined) return inherited;
-  const { initial, finalReads, seeks, missingFrom, lines } = columnsOf(history);
-  return { initial, finalReads, seeks, missingFrom, lines };
+  const { initial, finalReads, seeks, missingFrom, lacksInvocations, lines } = columnsOf(history);
+  return { initial, finalReads, seeks, missingFrom, lacksInvocations, lines };
 }
 
 /** The columns of a history. Creates them if the history consists of objects. */
@@ -422,6 +427,7 @@ export class OperationTable {
   readonly lines = new Ints();
   readonly finalReads = new Set<number>();
   seeks: Set<number> | null = new Set();
+  lacksInvocations = false;
   /** The names, as numbers in `f`, of the operations that choose their value at execution. */
   readonly choosing = new Set<number>();
 
@@ -473,6 +479,16 @@ export class OperationTable {
     this.invokedTime[row] = time;
   }
 
+  /** Removes the rows from `count` on. None of them may be a transaction. */
+  truncate(count: number): void {
+    for (let row = count; row < this.count; row++) {
+      for (const byRow of [this.redirects, this.errors, this.siblings]) byRow.delete(row);
+      this.finalReads.delete(this.invoked[row]!);
+    }
+    this.node.buffer.fill(NO_NODE, count);
+    this.count = count;
+  }
+
   /** Returns a row as an object that changes with the row. */
   operation(row: number): Operation {
     return this.columns().operation(row);
@@ -518,6 +534,7 @@ export class OperationTable {
       initial: new Map(),
       finalReads: this.finalReads,
       seeks: this.seeks,
+      lacksInvocations: this.lacksInvocations,
       operation: (row) => new StoredOperation(columns, row),
       values: this.values,
       process,

@@ -69,6 +69,12 @@ export interface ReadOptions {
    */
   readonly isComplete?: boolean;
   /**
+   * Accept unpaired events if the indexes have gaps. A missing completion is an unknown outcome, and
+   * a completion without its invocation is left out. Only `checkHistory` allows for that in its
+   * verdict. Default: false.
+   */
+  readonly allowUnpaired?: boolean;
+  /**
    * Reject histories in which a value is written twice to a key (`distinct-values.ts`). Default:
    * false.
    */
@@ -114,6 +120,12 @@ export interface ForeignFile {
   readonly lacksTimeUnit: boolean;
   /** Whether no operation names its client, so that the history has no sessions of the test. */
   readonly lacksClients?: boolean;
+  /** See `CallTable.lacksOrder`. */
+  readonly lacksOrder?: boolean;
+  /** See `CallTable.hasSplitClients`. */
+  readonly hasSplitClients?: boolean;
+  /** The number of completions that were left out, because their invocations are missing. */
+  readonly uninvoked?: number;
   /** Where the indexes first show that events are missing. Absent if they never do. */
   readonly gap?: Gap;
 }
@@ -175,6 +187,7 @@ export class HistoryReader {
     const operations = new HistoryBuilder(values, transactions, micro, problems, {
       keepResults: options.keepResults ?? false,
       isComplete: options.isComplete ?? false,
+      allowUnpaired: options.allowUnpaired ?? false,
       findTimeUnit: (hasIndex) => this.#findTimeUnit(hasIndex),
     });
     const input = {
@@ -371,6 +384,9 @@ export class HistoryReader {
       hasDeletes: micro.hasDeletes,
       lacksTimeUnit: irregularities.lacksTimeUnit,
       lacksClients: records.hasCalls === true ? !calls.hasClients : !operations.hasClients,
+      lacksOrder: calls.lacksOrder,
+      hasSplitClients: calls.hasSplitClients,
+      uninvoked: irregularities.uninvoked,
       gap: irregularities.gap,
       hasEchoes: operations.hasEchoes && !operations.isJepsen,
     };
@@ -381,7 +397,12 @@ export class HistoryReader {
       transactions: found,
       hasRealTime: irregularities.completions === 0,
       truncated,
-      notes: [...(map?.notes ?? []), ...this.#reader.notes, ...assumed, ...notesOn(irregularities)],
+      notes: [
+        ...(map?.notes ?? []),
+        ...this.#reader.notes,
+        ...assumed,
+        ...notesOn(irregularities, table),
+      ],
       foreign: isRun ? null : foreign,
       test: this.#reader instanceof LogFormat ? this.#reader.test : { startsEmpty: isRun },
     };
@@ -510,7 +531,7 @@ function formatStepBack({ backwardsBy, backwardsNs }: Irregularities): string {
   return backwardsNs < 1e6 ? `${backwardsNs} ns` : `${Math.round(backwardsNs / 1e6)} ms`;
 }
 
-function notesOn(found: Irregularities): string[] {
+function notesOn(found: Irregularities, { lacksInvocations }: OperationTable): string[] {
   const notes: string[] = [];
   if (found.missing > 0) {
     notes.push(
@@ -533,7 +554,7 @@ function notesOn(found: Irregularities): string[] {
     );
     notes.push(listFirst(names));
   }
-  if (found.unnamed) {
+  if (found.unnamed && !lacksInvocations) {
     notes.push("no event names a client; completions were matched with open operations");
   }
   if (found.resumed > 0) {
@@ -542,7 +563,16 @@ function notesOn(found: Irregularities): string[] {
     );
   }
   if (found.completions > 0) {
-    notes.push("no transaction has an invocation, so only the order within each client is known");
+    const what = lacksInvocations ? "operation" : "transaction";
+    notes.push(`no ${what} has an invocation, so only the order within each client is known`);
+  }
+  if (found.uncompleted > 0) {
+    notes.push(
+      `${formatCount(found.uncompleted, "operation")} with an unknown outcome: the completion is missing`,
+    );
+  }
+  if (found.uninvoked > 0) {
+    notes.push(`${formatCount(found.uninvoked, "operation")} left out: the invocation is missing`);
   }
 
   for (const [what, number] of found.skipped) {

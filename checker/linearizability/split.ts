@@ -5,6 +5,7 @@
 
 import { addTo } from "../base/lists.js";
 import type { Json } from "../history/event.js";
+import { NO_REAL_TIME } from "../history/no-invocations.js";
 import { copyOperation, type History, type Operation } from "../history/operation.js";
 import { columnsOf, copyWithLazyResult } from "../history/operation-columns.js";
 import { suggestModel } from "../history/suggest-model.js";
@@ -64,7 +65,8 @@ export function choose(history: History, choice: ModelChoice): Chosen {
 
 /** Why the model cannot check this history, or null if it can. */
 function problemOf(history: History, model: Model<unknown>): string | null {
-  const { names, f: fs, values, value, count, transactions } = columnsOf(history);
+  const { names, f: fs, values, value, count, transactions, lacksInvocations } = columnsOf(history);
+  if (lacksInvocations === true) return NO_REAL_TIME;
   if (transactions?.txnInvoked.includes(NOT_INVOKED) === true) {
     return "a model needs the invocation of each transaction (leave out --model to check their isolation)";
   }

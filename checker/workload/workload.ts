@@ -5,8 +5,9 @@ import { addTo } from "../base/lists.js";
 import { formatCount } from "../base/text.js";
 import { checkIsolation, type IsolationOptions } from "../check-isolation.js";
 import type { DetailsByChecker } from "../checks.js";
+import { NO_REAL_TIME, ORDER_FREE_CHECKERS } from "../history/no-invocations.js";
 import { endOf, type History, type Operation } from "../history/operation.js";
-import { columnsOf, withOperations } from "../history/operation-columns.js";
+import { columnsOf, factsOf, withOperations } from "../history/operation-columns.js";
 import type { Untested } from "../untested.js";
 import { type CheckResult, worstValidity } from "../verdict.js";
 import { checkBank } from "./bank.js";
@@ -261,6 +262,13 @@ export const checkWorkload = (history: History, workload: CheckableWorkload): Ch
     options: CheckableWorkload,
   ) => CheckResult;
   const verdict = check(history, workload);
+
+  // No order of the transfers changes the total of a bank.
+  const needsOrder = !ORDER_FREE_CHECKERS.includes(name) && verdict.pattern !== "wrong total";
+  if (needsOrder && factsOf(history).lacksInvocations === true) {
+    return { status: "unknown", checker: name, because: NO_REAL_TIME, witness: [], details: null };
+  }
+
   const unchecked = UNCHECKED[name];
   return verdict.status === "valid" && unchecked !== undefined
     ? { ...verdict, untested: [...(verdict.untested ?? []), unchecked] }

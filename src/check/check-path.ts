@@ -70,6 +70,7 @@ export async function checkPath(path: string, given: CheckFlags, warn: Warn): Pr
     // A killed run may end in the middle of a line, but other files should not.
     allowTruncatedTail: run !== null,
     isComplete: run !== null,
+    allowUnpaired: true,
     keepResults: typeof options.search.model === "object",
     // A run also deletes keys, which writes null again.
     distinctValues: run === null && options.subject?.distinctValues === true,
@@ -225,8 +226,8 @@ async function checkRead(
   }
   const model = findDetails(Object.values(decided), "linearizable");
 
-  const cheaper =
-    decided["linearizable"]?.status === "unknown" ? WITHOUT_SEARCH[model?.model ?? ""] : undefined;
+  const isSearchOpen = read.hasRealTime && decided["linearizable"]?.status === "unknown";
+  const cheaper = isSearchOpen ? WITHOUT_SEARCH[model?.model ?? ""] : undefined;
   const allNotes = [...notes];
   if (workload?.name === "bank" && run === null) allNotes.push(describeBank(workload));
   if (cheaper !== undefined) {

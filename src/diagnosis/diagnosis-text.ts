@@ -166,6 +166,11 @@ export function drawPicture(picture: Picture, columns: number): readonly string[
       : [picture.source, picture.write, picture.read].filter((op) => op !== null);
   if (operations.length === 0) return [];
 
+  // Without their invocations, operations have no intervals to draw.
+  if (operations.some(({ invoked, completed }) => invoked === completed)) {
+    return listOperations(operations, columns);
+  }
+
   const lines = drawOperations(operations, columns).split("\n");
   return lines.length > PICTURE_LINES_MAX ? listOperations(operations, columns) : lines;
 }

@@ -77,6 +77,8 @@ export async function readHistoryFile(
 /** The history of one key skips the indexes of the other keys, which can explain nothing. */
 function excuseOtherKeys(path: string, read: ReadResult): ReadResult {
   if (!read.ok || read.foreign?.gap === undefined || !isHistoryOfOneKey(path)) return read;
+  // Half of an operation is not among the events of other keys.
+  if ((read.foreign.uninvoked ?? 0) > 0) return read;
 
   const note = `the file is in Jepsen's folder "independent", so the missing events are taken to be those of other keys`;
   return { ...read, foreign: { ...read.foreign, gap: undefined }, notes: [...read.notes, note] };

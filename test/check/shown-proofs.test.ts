@@ -5,7 +5,7 @@ import { type CheckOptions, checkHistory } from "../../checker/check-history.js"
 import { drawPicture } from "../../src/diagnosis/diagnosis-text.js";
 import { toShownOperation } from "../../src/diagnosis/format.js";
 import { diagnose } from "../../src/diagnosis/violations.js";
-import { inTurn } from "../checker/history/in-turn.js";
+import { events, inTurn } from "../checker/history/in-turn.js";
 
 function drawProof(operations: readonly string[], options?: CheckOptions): readonly string[] {
   const { violations } = diagnose(checkHistory(inTurn(...operations), options));
@@ -24,6 +24,17 @@ test("a proof that is too wide to draw is listed", () => {
   expect(drawProof([...additions, "read nil -> 3"], { workload: { name: "counter" } })).toEqual([
     "  client 0: add 1 (10 times, #0 to #19)",
     "  client 0: read → 3 (#20 to #21)",
+  ]);
+});
+
+test("operations without invocations are listed", () => {
+  const { violations } = diagnose(
+    checkHistory(events("0 ok write 1", "0 ok write 2", "0 ok read 1")),
+  );
+  expect(drawPicture(violations[0]!.picture, 80)).toEqual([
+    "  client 0: write 1 (#0)",
+    "  client 0: write 2 (#1)",
+    "  client 0: read → 1 (#2)",
   ]);
 });
 

@@ -1,5 +1,6 @@
 import { expect, test } from "vitest";
 import { type CheckOptions, checkHistory } from "../../checker/check-history.js";
+import { readHistory } from "../../checker/history/reader.js";
 import { between, drawn, forAll } from "../support/drawn.js";
 import { rounds } from "../support/rounds.js";
 import { inTurn } from "./history/in-turn.js";
@@ -96,6 +97,48 @@ test("an open verdict names its level, and a proven one says that the gap explai
   expect(notes).not.toContain("may explain");
 });
 
+/** The history without the events that have these indexes. */
+const withoutEvents = (operations: readonly string[], lost: readonly number[]): string =>
+  withIndexes(operations)
+    .split("\n")
+    .filter((_, index) => !lost.includes(index))
+    .join("\n");
+
+const CORRECT = ["write 1", "write 2", "read nil -> 2", "write 3", "read nil -> 3"];
+
+test.each<[what: string, lost: readonly number[], status: string]>([
+  ["a completion", [3], "valid"],
+  ["the invocation of a write", [2], "unknown"],
+  ["the invocation of a read", [4], "unknown"],
+  ["a completion and the next invocation", [3, 4], "unknown"],
+  ["all events before a completion", [0, 1, 2], "unknown"],
+])("a correct history that lacks %s (%j) is %s", (_, lost, status) => {
+  expect(checkHistory(withoutEvents(CORRECT, lost)).verdict.status).toBe(status);
+});
+
+test("a violation before an unpaired event stands", () => {
+  const operations = ["write 1", "write 2", "read nil -> 1", "write 3", "write 4"];
+  for (const lost of [6, 7]) {
+    expect(checkHistory(withoutEvents(operations, [lost])).verdict.status).toBe("invalid");
+  }
+});
+
+test("an unpaired event is refused if no gap can have its other half", () => {
+  const map = (record: { readonly index: number }) => (record.index === 3 ? null : record);
+  expect(() => checkHistory(withIndexes(CORRECT), { map })).toThrow("only one open operation");
+
+  const early = withoutEvents(CORRECT, [8]).replace(":type :ok", ":type :invoke");
+  expect(() => checkHistory(early)).toThrow("line 2: process 0 begins an operation");
+});
+
+test("a file that must be whole is refused with the size of its first gap", () => {
+  expect(
+    readHistory(withoutEvents(CORRECT, [1, 4, 5]), { isComplete: true, allowUnpaired: true }),
+  ).toMatchObject({
+    problems: [{ line: 2, message: '"index" skips 1 event, and 2 more later: lines are missing' }],
+  });
+});
+
 /** For the values written so far: the next write, and a correct read. */
 type Store = (values: readonly number[]) => readonly [write: string, read: string];
 
@@ -119,5 +162,12 @@ test.each<[string, Store, CheckOptions?]>([
   });
   forAll(excerpts, 20 + rounds(400), (operations) => {
     expect(statusOf(operations, options)).not.toBe("invalid");
+
+    // Neither is it if half of an operation is missing too.
+    const lines = withIndexes(operations).split("\n");
+    for (const lost of [4, 5]) {
+      const { verdict } = checkHistory(lines.toSpliced(lost, 1).join("\n"), options);
+      expect(verdict.status, `without line ${lost + 1}`).not.toBe("invalid");
+    }
   });
 });

@@ -193,18 +193,18 @@ test("an invalid history is rejected with its first three problems, from files a
   }
 });
 
-test("missing lines, unknown micro-operations and values written twice are input errors", async () => {
+test("repeated lines, unknown micro-operations and values written twice are input errors", async () => {
   const numbered = [
     txn(0, "invoke", append("x", 1)),
     txn(0, "ok", append("x", 1)),
     txn(0, "invoke", append("x", 2)),
   ];
-  const gap = numbered.map((event, i) => ({ index: i === 2 ? 3 : i, ...event }));
+  const repeated = numbered.map((event, i) => ({ index: i === 2 ? 1 : i, ...event }));
   const unknown = [...numbered.slice(0, 2), txn(1, "invoke", [["increment", "x", 1]])];
-  for (const { exitCode, problems } of await checkAllInputs(gap)) {
+  for (const { exitCode, problems } of await checkAllInputs(repeated)) {
     expect(exitCode).toBe(254);
     expect(problems[0]).toMatchInlineSnapshot(
-      `"  line 3: "index" skips 1 event: lines are missing"`,
+      `"  line 3: "index" is 1 after 1: lines are duplicated or out of order"`,
     );
   }
   const result = await checkLines(unknown);

@@ -198,7 +198,7 @@ test("a pair with null that a read returned is no sign of independent keys", () 
   `);
 });
 
-test("the history of one independent key may lack whole operations, but no half of one", () => {
+test("the history of one independent key may lack whole operations, or a completion", () => {
   const lines = [
     "0 invoke write 1 :index 4",
     ":nemesis info start nil :index 6",
@@ -207,10 +207,7 @@ test("the history of one independent key may lack whole operations, but no half 
     "1 ok read 1 :index 21",
   ];
   expect(judge(events(...lines))).toBe("valid");
-  expect(judge(events(...lines.toSpliced(2, 1)))).toMatchInlineSnapshot(`
-    "Error: invalid history:
-    line 2: "index" skips 14 events: lines are missing"
-  `);
+  expect(judge(events(...lines.toSpliced(2, 1)))).toBe("valid");
 });
 
 test("an overdrawn account is named with its balance, and no money is said to be missing", () => {

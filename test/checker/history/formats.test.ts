@@ -142,7 +142,10 @@ describe("calls with start and end times", () => {
         [1, 0, 2],
         [0, 1, 3],
       ],
-      [expect.stringContaining("the times have no unit")],
+      [
+        expect.stringContaining("overlaps all others"),
+        expect.stringContaining("the times have no unit"),
+      ],
     ]);
   });
 

@@ -171,9 +171,9 @@ describe("a function", () => {
         "not checked: 2 records that --map left out: ping (2)",
       ]
     `);
-    expect(
-      verdictOf(lines(events.with(7, { ...events[7]!, index: 8 })), map),
-    ).toMatchInlineSnapshot(`"refused: "index" skips 1 event: lines are missing"`);
+    expect(checkHistory(events.with(7, { ...events[7]!, index: 8 }), { map }).notes).toContainEqual(
+      expect.stringMatching(/^1 event missing in the file/),
+    );
   });
 
   test.each<[problem: string, map: (call: Fields) => unknown]>([
@@ -273,6 +273,7 @@ describe("times", () => {
       at(1, read(null, { key: "y" })),
       at(1, read(null, { key: "y" })),
       ...forgetful,
+      { client: 2, ...read(null, { key: "y" }), start: 6, end: 6 },
     ]);
     expect(expectStatus("unknown", verdictOf(both))).toMatchInlineSnapshot(
       `"the clock is too coarse to order the calls of each client, which may hide a violation: record finer times, or leave the clients out with --map"`,

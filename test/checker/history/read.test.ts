@@ -167,7 +167,7 @@ describe("invalid input is reported with its line:", () => {
     ["a missing line", `${invoke}${line(op(2, "invoke", { process: 1 }))}`, 2],
     ["a missing time", `${invoke}${line(op(1, "ok", { time: undefined }))}`, 2],
     ["two open operations of one process", `${invoke}${line(op(1, "invoke"))}`, 2],
-    ["a completion without invocation", line(op(0, "ok")), 1],
+    ["a completion without invocation", line(op(0, "ok")) + line(op(1, "invoke")), 1],
     ["a completion of another operation", `${invoke}${line(op(1, "ok", { f: "read" }))}`, 2],
     ["a completion with another key", `${invoke}${line(op(1, "ok", { key: "y" }))}`, 2],
     ["a truncated last line", `${invoke}{"index":1,"ti`, 2],
@@ -191,6 +191,15 @@ describe("invalid input is reported with its line:", () => {
   ])("%s", (_, text, at) => {
     expect(problemsOf(text)).toMatchObject([{ line: at }]);
     expect(problemsOf(text)[0]!.message).toMatchSnapshot();
+  });
+
+  test("a completion with another key, in a file without clients", () => {
+    const text = [op(0, "invoke"), op(1, "ok", { key: "y" })]
+      .map((event) => line({ ...event, process: undefined }))
+      .join("");
+    expect(problemsOf(text)).toMatchObject([
+      { line: 2, message: expect.stringMatching(/^a client completes write of "y" but/) },
+    ]);
   });
 
   test("all problems are counted, and the first hundred are listed", () => {
