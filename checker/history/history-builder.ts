@@ -451,8 +451,9 @@ export class HistoryBuilder {
       this.problems.add(this.#missingAt, message);
     } else if (mustBeWhole || gap === undefined) {
       const leading = mustBeWhole && this.#leading !== null ? [this.#leading.problem] : [];
-      for (const { line, message } of [...leading, ...this.#unpaired])
+      for (const { line, message } of [...leading, ...this.#unpaired]) {
         this.problems.add(line, message);
+      }
     }
   }
 
