@@ -43,7 +43,8 @@ export function listExcesses(
   seen: Observation,
 ): readonly string[] {
   const { kind, place, lost = 0 } = seen;
-  // That a proof leaves its kind open is no sign of the known bug. Only a loss cannot always be told at all.
+  // A proof that leaves its kind open may be that of a new bug. The exception is a loss whose key was
+  // written again, which no read can prove.
   const isOfKind = (among: readonly string[]): boolean =>
     defect === LOST_WRITES ? isAmongKinds(seen, among) : among.includes(kind);
   const isElsewhere = places !== undefined && !places.some((one) => one === place);
