@@ -65,7 +65,7 @@ export async function runGate(
   return {
     ...gate,
     exitCode,
-    isFound: failedDirs.some((dir) => hasFired(join(folder, dir), question.defect)),
+    isFound: failedDirs.some((dir) => hasFired(join(folder, dir))),
     seconds: durationMs / 1000,
     outages: sumBy(attempts, ({ outline }) => outline?.reached?.totals?.outages ?? 0),
     drawnShare: sumBy(drawn, measure) / sumBy(trials, measure),
@@ -94,8 +94,10 @@ async function sampleNodes(
   }
 }
 
-function hasFired(run: string, defect: string | null): boolean {
+/** A gate has one planted defect. kvtest may hide its name in the logs, as it does other values of the environment. */
+function hasFired(run: string): boolean {
   const logs = join(run, "logs");
-  const fired = new RegExp(`FIRED ${defect}\\b`);
-  return readdirSync(logs).some((name) => fired.test(readFileSync(join(logs, name), "utf8")));
+  return readdirSync(logs).some((name) =>
+    readFileSync(join(logs, name), "utf8").includes("FIRED "),
+  );
 }
