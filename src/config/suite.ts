@@ -75,8 +75,10 @@ const knownField = z
         kinds: textsField,
         /** For a crash: the places that it accepts, such as recover < main. YAML may have one text with commas. Default: any. */
         places: textsField,
-        /** The most writes that may be lost at once: in a row, or of those between two faults. Default: any number. */
-        maxLost: z.int().min(1).optional(),
+        /** The most writes that may be lost at once, in a row or of those between two faults, or all. Default: any number. */
+        maxLost: z
+          .union([z.int().min(1), z.literal("all")], "expected a positive whole number, or all")
+          .optional(),
         /** The trait without which a failure of that name is a new defect, such as restart. Default: none is new. */
         trigger: z.string().optional(),
         /** For people, such as the address of its issue. */

@@ -310,7 +310,7 @@ export const storedKnownDefect = z.object({
   defect: text,
   kinds: z.array(text).readonly().optional(),
   places: z.array(text).readonly().optional(),
-  maxLost: z.int().nonnegative().optional(),
+  maxLost: z.union([z.int().nonnegative(), z.literal("all")]).optional(),
   trigger: text.optional(),
 });
 

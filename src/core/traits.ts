@@ -57,8 +57,8 @@ export interface KnownDefect {
   readonly kinds?: readonly string[];
   /** For a crash: the places that it accepts, each the first frames of a stack, such as `recover < main`. Default: any. */
   readonly places?: readonly string[];
-  /** The most writes that may be lost at once: in a row, or of those between two faults. Default: any number. */
-  readonly maxLost?: number;
+  /** The most writes that may be lost at once, in a row or of those between two faults, or all. Default: any number. */
+  readonly maxLost?: number | "all";
   /** The trait without which a failure of that name is a new defect, such as `restart`. Default: none is new. */
   readonly trigger?: string;
   /** For people, such as the address of its issue. */

@@ -3,6 +3,7 @@
  * counterexample for each of its first few keys, and a frequent defect may have taken them all. Pure.
  */
 
+import { memoize } from "../../checker/base/memoize.js";
 import { createKeyChecks } from "../../checker/check-keys.js";
 import type { Finding } from "../../checker/finding.js";
 import type { History } from "../../checker/history/operation.js";
@@ -16,18 +17,25 @@ import { computeReadBounds, FRESH } from "../../checker/staleness/per-read.js";
 /** The keys of a walk need far fewer steps. A hard key must not use up what the others need. */
 const KEY_STEPS_MAX = 100_000;
 
+interface CrowdedOut {
+  readonly findings: readonly Finding[];
+  /** The number of keys that may have a further violation, because the budget has not lasted for them. */
+  readonly openKeys: number;
+}
+
 /**
- * Lists a counterexample for each key that is not linearizable even without its old reads. Leaving out reads
- * makes no history illegal, so each is a proof. It is incomplete: the search has about the budget of the verdict.
+ * Finds a counterexample for each key that is not linearizable even without its old reads. Leaving out reads
+ * makes no history illegal, so each is a proof. The search has about the budget of the verdict.
  */
-export function listCrowdedOut(history: History): readonly Finding[] {
+export const findCrowdedOut = memoize((history: History): CrowdedOut => {
   const chosen = choose(history, {});
-  if (chosen.kind === "none") return [];
+  if (chosen.kind === "none") return { findings: [], openKeys: 0 };
 
   const rest = leaveOutOldReads(history);
   const checks = createKeyChecks(chosen.model, rest);
   const budget = createExplainBudget(checks);
   const findings: Finding[] = [];
+  let openKeys = 0;
   for (const check of checks) {
     // A key with refusals is searched twice: without them, and then with them.
     while (check.isOpen && check.steps < KEY_STEPS_MAX && budget.left > 0) {
@@ -35,13 +43,15 @@ export function listCrowdedOut(history: History): readonly Finding[] {
       check.search(KEY_STEPS_MAX - before);
       budget.left -= Math.max(1, check.steps - before);
     }
-    if (check.answer !== "invalid" || budget.left <= 0) continue;
+    if (check.answer === "valid" && !check.isOpen) continue;
 
-    const example = check.explain(budget, rest);
-    if (example.operations.length > 0) findings.push(showCounterexample(example, history));
+    const example = check.answer === "invalid" && budget.left > 0 && check.explain(budget, rest);
+    if (example && example.operations.length > 0)
+      findings.push(showCounterexample(example, history));
+    else openKeys++;
   }
-  return findings;
-}
+  return { findings, openKeys };
+});
 
 /** Leaves out the plain reads whose value had been overwritten. */
 function leaveOutOldReads(history: History): History {

@@ -9,7 +9,7 @@ import { quoteArgument } from "../core/quote-argument.js";
 import type { RerunCommand, RunConfig } from "../core/test-spec.js";
 import { describeTrait, type KnownDefect } from "../core/traits.js";
 import { capitalize, escapeInvisible } from "./format.js";
-import { addEntries, formatEntries } from "./known-entries.js";
+import { addEntries, formatEntries, nameEntry } from "./known-entries.js";
 import type { Observation } from "./observations.js";
 import { MISSED_LIMIT } from "./signature.js";
 import { formatStory, type StoryText, tellStory } from "./story-text.js";
@@ -240,9 +240,10 @@ const describeWith = (trigger: string | undefined): string =>
 export const nameDefect = (name: string, trigger: string | undefined): string =>
   name + describeWith(trigger);
 
-/** Such as `lost-writes, in 11 of 14 trials with a restart (issue 12)`. */
+/** Such as `wrong-answers (stale read), in 11 of 14 trials with a restart (issue 12)`. */
 export function describeKnown(known: KnownResult): string {
-  const { defect, trigger, note, count, trials } = known;
+  const { trigger, note, count, trials } = known;
+  const defect = nameEntry(known);
   const remark = note === undefined ? "" : ` (${note})`;
   if (trials < count) return `${nameDefect(defect, trigger)}, outside of the trials${remark}`;
   if (trials === 0) {

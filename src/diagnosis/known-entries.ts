@@ -3,7 +3,7 @@
  * printed. Like a snapshot, kvtest writes it and a person reads it. Pure.
  */
 
-import { union } from "es-toolkit";
+import { difference, maxBy, minBy, partition, union } from "es-toolkit";
 import { formatCount, formatList, formatNumber } from "../../checker/base/text.js";
 import { describeTrait, type KnownDefect } from "../core/traits.js";
 import { isAmongKinds, leaveOutExplained } from "./kinds.js";
@@ -39,7 +39,7 @@ export function selectUnaccepted(
 
 /** In what an observation goes beyond an entry with its name, whatever the trigger of that is. */
 export function listExcesses(
-  { defect, kinds, places, maxLost = Infinity }: KnownDefect,
+  { defect, kinds, places, maxLost = ALL }: KnownDefect,
   seen: Observation,
 ): readonly string[] {
   const { kind, place, lost = 0 } = seen;
@@ -51,24 +51,51 @@ export function listExcesses(
   return [
     ...(kinds === undefined || isOfKind(kinds) ? [] : [`as ${kind}`]),
     ...(isElsewhere ? [`in ${place ?? "a place that was not recorded"}`] : []),
-    ...(lost > maxLost ? [`with ${formatCount(lost, "write")} lost at once`] : []),
+    ...(maxLost !== ALL && lost > maxLost
+      ? [`with ${formatCount(lost, "write")} lost at once`]
+      : []),
   ];
 }
 
-/** The entry that accepts this observation, and little else. */
-export const createEntry = (seen: Observation, trigger: string | undefined): KnownDefect => ({
-  defect: seen.signature,
-  kinds: hasSeveralKinds(seen.signature) ? [seen.kind] : undefined,
-  places: seen.place === undefined ? undefined : [seen.place],
-  maxLost:
-    seen.lost === undefined
-      ? undefined
-      : addMargin(seen.isTotal ? Math.max(seen.lost, ALL_WRITES) : seen.lost),
-  trigger,
-});
+/** The value of `maxLost` for a bug that loses as much as there is. */
+const ALL = "all";
 
-/** A bug that loses everything loses as much as a walk writes, and none writes so much. */
-const ALL_WRITES = 300_000;
+/**
+ * The entries that accept these observations, which have one trigger, and little else.
+ * @param known may have the bound that an earlier gate has found for a loss
+ */
+export function createEntries(
+  observations: readonly Observation[],
+  trigger: string | undefined,
+  known: readonly KnownDefect[] = [],
+): readonly KnownDefect[] {
+  const earlier = known.find((one) => one.defect === LOST_WRITES && one.trigger === trigger);
+  const isUnbounded = hasOutgrownBounds(observations, earlier?.maxLost);
+  return joinEntries(
+    observations.map(({ signature, kind, place, lost }) => ({
+      defect: signature,
+      kinds: hasSeveralKinds(signature) ? [kind] : undefined,
+      places: place === undefined ? undefined : [place],
+      maxLost: lost === undefined ? undefined : isUnbounded ? ALL : addMargin(lost),
+      trigger,
+    })),
+  );
+}
+
+/**
+ * One loss of all data does not tell a bug that loses everything from one that loses the last few writes of a
+ * store that has had only a few. That takes a second loss, whose bound does not hold for the larger one.
+ */
+function hasOutgrownBounds(all: readonly Observation[], earlier: KnownDefect["maxLost"]): boolean {
+  const losses = all.flatMap(({ lost, isTotal }) => (lost === undefined ? [] : { lost, isTotal }));
+  const [total, partial] = partition(losses, ({ isTotal }) => isTotal === true);
+  const smallest = minBy(total, ({ lost }) => lost);
+  if (smallest === undefined) return false;
+
+  const first = typeof earlier === "number" ? earlier : addMargin(smallest.lost);
+  const bounds = [first, ...partial.map(({ lost }) => addMargin(lost))];
+  return total.some(({ lost }) => bounds.every((bound) => lost > bound));
+}
 
 /** The same bug loses more in one walk than in another, so only a loss of this many times the size is new. */
 const MARGIN = 3;
@@ -82,7 +109,7 @@ function addMargin(lost: number): number {
 }
 
 /** Joins the entries that have the same name and trigger. The first keeps its position and its note. */
-export function joinEntries(entries: readonly KnownDefect[]): readonly KnownDefect[] {
+function joinEntries(entries: readonly KnownDefect[]): readonly KnownDefect[] {
   const joined = new Map<string, KnownDefect>();
   for (const entry of entries) {
     const id = `${entry.defect} ${entry.trigger}`;
@@ -92,12 +119,24 @@ export function joinEntries(entries: readonly KnownDefect[]): readonly KnownDefe
   return [...joined.values()];
 }
 
+/** Leaves out the kinds that another of these entries accepts without any trigger. */
+function leaveOutCovered(entries: readonly KnownDefect[]): readonly KnownDefect[] {
+  return entries.flatMap((entry) => {
+    const { defect, kinds, maxLost, trigger } = entry;
+    const wider = entries.find((one) => one.defect === defect && one.trigger === undefined);
+    if (!kinds || maxLost || trigger === undefined || !wider?.kinds) return entry;
+
+    const rest = difference(kinds, wider.kinds);
+    return rest.length === 0 ? [] : { ...entry, kinds: rest };
+  });
+}
+
 /** Adds entries to those of a suite. One that has the name and the trigger of an old one widens that. */
 export const addEntries = (
   known: readonly KnownDefect[],
   added: readonly KnownDefect[],
 ): readonly KnownDefect[] =>
-  joinEntries(added).reduce((all, entry) => {
+  leaveOutCovered(joinEntries(added)).reduce((all, entry) => {
     const place = all.findIndex(
       ({ defect, trigger }) => defect === entry.defect && trigger === entry.trigger,
     );
@@ -110,7 +149,7 @@ function widen(entry: KnownDefect, { kinds = [], places = [], maxLost }: KnownDe
     ...entry,
     kinds: entry.kinds && union(entry.kinds, kinds),
     places: entry.places && union(entry.places, places),
-    maxLost: bounds.length === 0 ? undefined : Math.max(...bounds),
+    maxLost: maxBy(bounds, (bound) => (bound === ALL ? Infinity : bound)),
   };
 }
 
@@ -137,9 +176,7 @@ export function narrowEntry(
   accepted: readonly Observation[],
 ): KnownDefect | undefined {
   const named = accepted.filter(({ signature }) => signature === entry.defect);
-  const [seen] = joinEntries(
-    leaveOutExplained(named).map((one) => createEntry(one, entry.trigger)),
-  );
+  const [seen] = createEntries(leaveOutExplained(named), entry.trigger);
   if (seen === undefined) return undefined;
 
   const { kinds = seen.kinds, places = seen.places, maxLost = seen.maxLost } = entry;
@@ -147,16 +184,23 @@ export function narrowEntry(
   return listOpenings(narrower).length < listOpenings(entry).length ? narrower : undefined;
 }
 
+/** Tells an entry from other bugs with its name, as in `wrong-answers (stale read)`. The kinds of a loss say little more. */
+export const nameEntry = ({ defect, kinds, places }: KnownDefect): string =>
+  describeEntry({ defect, places, kinds: defect === LOST_WRITES ? undefined : kinds });
+
 /** Such as `lost-writes (lost write; up to 10 at once) with a restart`. */
 export function describeEntry({ defect, kinds, places, maxLost, trigger }: KnownDefect): string {
   const limits = [
     kinds?.join(", "),
     places && `in ${formatList(places, "or")}`,
-    maxLost === undefined ? undefined : `up to ${formatNumber(maxLost)} at once`,
+    maxLost === undefined ? undefined : describeBound(maxLost),
   ].filter((limit) => limit !== undefined);
   const name = limits.length === 0 ? defect : `${defect} (${limits.join("; ")})`;
   return trigger === undefined ? name : `${name} with ${describeTrait(trigger)}`;
 }
+
+const describeBound = (bound: number | typeof ALL): string =>
+  bound === ALL ? "up to all data" : `up to ${formatNumber(bound)} at once`;
 
 /** The entries as one line of YAML. */
 export const formatEntries = (entries: readonly KnownDefect[]): string =>

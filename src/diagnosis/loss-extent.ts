@@ -9,21 +9,23 @@ import { valueWritten } from "../../checker/model/register.js";
 import type { LostWrites } from "../../checker/verdict.js";
 import { isAcknowledgedWrite } from "./earlier-traits.js";
 
-/** The most writes that were lost at once: in a row, or of those between two faults. */
-export function countLostAtOnce(history: History, { count, invoked = [] }: LostWrites): number {
-  // A counter does not show which of its additions are lost.
-  if (invoked.length < count) return count;
-
-  const lost = new Set(invoked);
-  return Math.max(countInRow(history, lost), countBetweenFaults(history, lost));
+export interface Extent {
+  /** The most writes that were lost at once: in a row, or of those between two faults. */
+  readonly lost: number;
+  /** Set if no older write has survived. The bug may then have lost more, had there been more. */
+  readonly isTotal?: boolean;
 }
 
-/** A store that loses the last few of its writes loses most of them too, if it has had only a few. */
-const TOTAL = { share: 0.8, writes: 50 };
+export function measureLoss(history: History, { count, invoked = [] }: LostWrites): Extent {
+  // A counter does not show which of its additions are lost.
+  if (invoked.length < count) return { lost: count };
 
-/** Whether so many writes that were lost at once are nearly all that the store had. */
-export const isTotalLoss = (lost: number, { total = Infinity }: LostWrites): boolean =>
-  lost >= Math.max(TOTAL.writes, TOTAL.share * total);
+  const events = new Set(invoked);
+  const [first = 0, ...later] = countRows(history, events);
+  const others = later.reduce((most, row) => Math.max(most, row), 0);
+  const lost = Math.max(first, others, countBetweenFaults(history, events));
+  return first === lost && first > others ? { lost, isTotal: true } : { lost };
+}
 
 function countBetweenFaults({ faults }: History, lost: ReadonlySet<number>): number {
   const begins = faults.filter(({ phase }) => phase === "begin");
@@ -32,21 +34,20 @@ function countBetweenFaults({ faults }: History, lost: ReadonlySet<number>): num
   return counts.reduce((most, count) => Math.max(most, count), 0);
 }
 
-/** Only a write whose loss would have shown ends a row. */
-function countInRow(history: History, lost: ReadonlySet<number>): number {
+/** The numbers of lost writes before, between and after those that have survived, and whose loss would have shown. */
+function countRows(history: History, lost: ReadonlySet<number>): readonly number[] {
   const { operations } = history;
   const names = new Set(operations.filter(({ invoked }) => lost.has(invoked)).map(({ f }) => f));
   const lastOfKey = new Map(operations.filter(mayOverwrite).map((op) => [op.key, op]));
   const isHidden = (op: Operation): boolean =>
     mayOverwrite(op) && (lastOfKey.get(op.key) !== op || valueWritten(op) === null);
 
-  let most = 0;
-  let row = 0;
+  const rows = [0];
   for (const op of operations) {
-    if (lost.has(op.invoked)) most = Math.max(most, ++row);
-    else if (names.has(op.f) && isAcknowledgedWrite(op, history) && !isHidden(op)) row = 0;
+    if (lost.has(op.invoked)) rows[rows.length - 1]!++;
+    else if (names.has(op.f) && isAcknowledgedWrite(op, history) && !isHidden(op)) rows.push(0);
   }
-  return most;
+  return rows;
 }
 
 const mayOverwrite = ({ f, type }: Operation): boolean =>

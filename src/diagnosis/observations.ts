@@ -9,20 +9,16 @@ import { locateCrash, NO_PLACE } from "../../checker/run/crash-place.js";
 import { readRunRecord } from "../../checker/run/run-record.js";
 import { findEventMs, listEarlierTraits } from "./earlier-traits.js";
 import { findKind, isAmongKinds, type Kind, OLD_VALUES } from "./kinds.js";
-import { countLostAtOnce, isTotalLoss } from "./loss-extent.js";
+import { type Extent, measureLoss } from "./loss-extent.js";
 import { findSignature, LOST_WRITES } from "./signature.js";
 import type { Evidence, Occurrence, Symptom } from "./symptoms.js";
 
-/** One way in which a failure has shown. */
-export interface Observation extends Kind {
+/** One way in which a failure has shown. Only a loss that was counted has an extent. */
+export interface Observation extends Kind, Partial<Extent> {
   /** The signature of its kind. */
   readonly signature: string;
   /** For a crash: the first frames of the store's own code. */
   readonly place?: string;
-  /** For a loss that was counted: the most writes that were lost at once. */
-  readonly lost?: number;
-  /** Set if those were nearly all that had to survive. */
-  readonly isTotal?: boolean;
   /** What the cluster had gone through when it first showed. */
   readonly traits: readonly string[];
   /** Set if it is no more than the first observation of its failure, as another checker sees that. */
@@ -102,14 +98,12 @@ export function observeSymptom(symptom: Symptom, judged: Judged): readonly Obser
 
   const { lostWrites } = verdict;
   const isCounted = signature === LOST_WRITES && lostWrites !== null && lostWrites.count > 0;
-  const lost = isCounted ? countLostAtOnce(history, lostWrites) : undefined;
-  const isTotal = lost !== undefined && isTotalLoss(lost, lostWrites!);
+  const extent = isCounted ? measureLoss(history, lostWrites) : {};
   const kinds = occurrences.map((one) => findKind(symptom, one, judged));
   return uniqWith(kinds, isEqual).map((kind) => ({
     signature,
     ...kind,
-    lost,
-    ...(isTotal && { isTotal }),
+    ...extent,
     traits: listTraits(occurrences.filter((_, i) => isEqual(kinds[i], kind))),
   }));
 }

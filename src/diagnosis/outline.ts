@@ -4,7 +4,7 @@
 
 import { sortBy, uniq, uniqBy } from "es-toolkit";
 import { countEach } from "../../checker/base/lists.js";
-import { formatList, formatNumber } from "../../checker/base/text.js";
+import { formatCount, formatList, formatNumber } from "../../checker/base/text.js";
 import type { CheckerName } from "../../checker/checker-names.js";
 import { findDetails } from "../../checker/checks.js";
 import {
@@ -82,7 +82,7 @@ export interface Outline {
 const DATA_CHECKERS: readonly CheckerName[] = ["intact", "robust"];
 
 /** Collects what the commands print about a verdict. */
-export function outlineVerdict({ verdict, violations, config }: Diagnosed): Outline {
+export function outlineVerdict({ verdict, violations, config, openKeys }: Diagnosed): Outline {
   const { status, verdicts, expectedChecks } = verdict;
 
   // The checks of unusual keys and values are no expectations: they appear only if they have found
@@ -109,7 +109,9 @@ export function outlineVerdict({ verdict, violations, config }: Diagnosed): Outl
     expected,
     scorecard: scoreVerdict(verdict),
     outcomes: describeLoad([verdict]),
-    notes: listNotes(verdict),
+    notes: openKeys
+      ? [...(listNotes(verdict) ?? []), describeOpenKeys(openKeys)]
+      : listNotes(verdict),
     failures: findDetails(verdicts, "tested")?.failures,
     excuses: verdict.excuses,
     reached: findReached([verdict]),
@@ -119,6 +121,9 @@ export function outlineVerdict({ verdict, violations, config }: Diagnosed): Outl
     ...(status === "valid" ? outlinePass(verdict) : { untested: [] }),
   };
 }
+
+const describeOpenKeys = (count: number): string =>
+  `On a cluster that has failed, ${formatCount(count, "key")} could not be searched to the end for another kind of violation.`;
 
 /** Without any read or write that succeeded, the reason for the verdict quotes the error already. */
 function listNotes({ status, verdicts, expectedChecks }: RunVerdict): Outline["notes"] {

@@ -42,7 +42,7 @@ import type { CheckResult } from "../../checker/verdict.js";
 import { completionOf } from "../../checker/workload/evidence.js";
 import { WORKLOAD_CHECKERS } from "../../checker/workload/workload.js";
 import type { Recording } from "./causes.js";
-import { listCrowdedOut } from "./crowded-out.js";
+import { findCrowdedOut } from "./crowded-out.js";
 import { toShownOperation } from "./format.js";
 import { listImpossibleReads } from "./impossible-reads.js";
 import { findPattern } from "./patterns.js";
@@ -134,9 +134,9 @@ export function listSymptoms(evidence: Judged): readonly Symptom[] {
   }
 
   // The checker explains only its first few keys, which one frequent defect may all have taken.
-  if (isOfRegisters && isRequired("linearizable") && history.run !== undefined) {
+  if (mayCrowdOut(evidence)) {
     const further = uniqBy(
-      [...listImpossibleReads(history), ...listCrowdedOut(history)],
+      [...listImpossibleReads(history), ...findCrowdedOut(history).findings],
       ({ pattern, operations = [] }) =>
         `${pattern} ${findOperation(history, operations[0] ?? null)?.key}`,
     );
@@ -168,6 +168,16 @@ export function listSymptoms(evidence: Judged): readonly Symptom[] {
   );
   return [...symptoms, ...described.map((candidate) => ({ ...candidate, isRequired: true }))];
 }
+
+const mayCrowdOut = ({ history, verdict: { verdicts, expectedChecks } }: Judged): boolean =>
+  history.run !== undefined &&
+  hasCheckedRegisters(verdicts) === true &&
+  expectedChecks.includes("linearizable") &&
+  verdicts.some(({ checker, status }) => checker === "linearizable" && status === "invalid");
+
+/** The number of keys that were too hard to search for further symptoms than those of `listSymptoms`. */
+export const countOpenKeys = (evidence: Judged): number =>
+  mayCrowdOut(evidence) ? findCrowdedOut(evidence.history).openKeys : 0;
 
 /**
  * If only the beginning of the history proves the violation, the later occurrences are no defects:

@@ -45,6 +45,7 @@ import { findSignature } from "./signature.js";
 import { collectFaults } from "./spans.js";
 import { buildStory, type Story } from "./story.js";
 import {
+  countOpenKeys,
   type Evidence,
   listSymptoms,
   type Occurrence,
@@ -126,6 +127,8 @@ export interface Diagnosis {
   readonly violations: readonly IllustratedViolation[];
   /** The result of each trial, or null if kvtest did not record the history. */
   readonly table: TrialTable | null;
+  /** If a suite has known defects: the number of keys on which those may hide another, because they were too hard to search. */
+  readonly openKeys?: number;
 }
 
 /** The test, and the defects that its suite accepts. */
@@ -180,6 +183,7 @@ export function diagnose({
   return {
     violations: defects.map((defect) => describeDefect(defect, context)),
     table: tabulateTrials(ofTrials, context),
+    ...(config?.known && { openKeys: countOpenKeys(context) }),
   };
 }
 

@@ -1,13 +1,16 @@
 /** Adds what has become of the known defects of a test to its result. */
 
-import { partition } from "es-toolkit";
+import { isEqual, partition } from "es-toolkit";
 import { formatCount, formatList } from "../../checker/base/text.js";
 import type { KnownDefect } from "../core/traits.js";
 import { nameDefect } from "../diagnosis/defects.js";
+import { isAmongKinds, OLD_VALUES } from "../diagnosis/kinds.js";
 import { describeEntry } from "../diagnosis/known-entries.js";
+import type { Observation } from "../diagnosis/observations.js";
 import type { Outline } from "../diagnosis/outline.js";
+import { LOST, STALE } from "../diagnosis/scorecard.js";
 import type { RunSummary } from "../record/cluster.js";
-import { countKnown, isKnown } from "../record/known.js";
+import { countKnown, listObservations, listUnaccepted } from "../record/known.js";
 import type { Conclusion } from "../record/summary.js";
 import { formatKeepCommand } from "../rerun/keep-walk.js";
 import { NO_TURN } from "../search/evidence.js";
@@ -49,17 +52,21 @@ export function addKnownDefects(
   };
 }
 
-/** Says which clusters have refuted each row of the scorecard. One with both kinds of defect counts for both. */
+/** Says whose failures have refuted each row of the scorecard. */
 function findOrigins(
   entries: readonly KnownDefect[],
   runs: readonly RunSummary[],
 ): Outline["origins"] {
   const listRefuted = (areKnown: boolean): readonly string[] =>
-    runs
-      .filter(({ findings }) => findings.some((one) => isKnown(entries, one) === areKnown))
-      .flatMap(({ outline }) => outline.scorecard)
-      .filter(({ status }) => status === "invalid")
-      .map(({ name }) => name);
+    runs.flatMap(({ findings, outline }) => {
+      const all = findings.flatMap(listObservations);
+      const unaccepted = findings.flatMap((one) => listUnaccepted(entries, one));
+      const isOwn = (seen: Observation): boolean =>
+        unaccepted.some((one) => isEqual(one, seen)) !== areKnown;
+      return outline.scorecard
+        .filter(({ status, name }) => status === "invalid" && selectCounted(name, all).some(isOwn))
+        .map(({ name }) => name);
+    });
   const ofKnown = listRefuted(true);
   const ofNew = listRefuted(false);
   if (ofKnown.length === 0) return undefined;
@@ -68,6 +75,19 @@ function findOrigins(
     ...ofKnown.map((name) => [name, "known"] as const),
     ...ofNew.map((name) => [name, ofKnown.includes(name) ? "new and known" : "new"] as const),
   ]);
+}
+
+/** The kinds of violation that a row counts. The other rows are about the whole history. */
+const COUNTED_KINDS = new Map<string, readonly string[]>([
+  [STALE, [...OLD_VALUES, "lost write"]],
+  [LOST, ["lost write"]],
+  ["converges", ["diverged replicas"]],
+]);
+
+/** Those observations of a cluster that may have refuted this row. */
+function selectCounted(name: string, all: readonly Observation[]): readonly Observation[] {
+  const counted = all.filter((seen) => isAmongKinds(seen, COUNTED_KINDS.get(name) ?? []));
+  return counted.length > 0 ? counted : all;
 }
 
 /** Gives each known defect that has shown, and of which the suite keeps no walk, the command that keeps one. */

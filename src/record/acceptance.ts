@@ -1,15 +1,15 @@
 /** Compares a new defect with the known ones, and writes the entries that would accept it. Pure. */
 
-import { maxBy, uniq } from "es-toolkit";
+import { groupBy, maxBy, partition, uniq } from "es-toolkit";
 import { formatList } from "../../checker/base/text.js";
 import { describeTrait, type KnownDefect, RESTART } from "../core/traits.js";
 import type { Defect, Failure } from "../diagnosis/defects.js";
 import { leaveOutExplained } from "../diagnosis/kinds.js";
 import {
+  accepts,
   addEntries,
-  createEntry,
+  createEntries,
   hasTrigger,
-  joinEntries,
   listExcesses,
 } from "../diagnosis/known-entries.js";
 import type { Observation } from "../diagnosis/observations.js";
@@ -23,58 +23,82 @@ interface NewFailures {
   /** Its failures in the search, and in its reruns. */
   readonly found: readonly Failure[];
   readonly repeated: readonly Failure[];
+  /** The entries for the more harmful defects of its gate. */
+  readonly beside: readonly KnownDefect[];
 }
 
 export function compareWithKnown(
   known: readonly KnownDefect[],
-  { name, trigger, found, repeated }: NewFailures,
+  { name, trigger, found, repeated, beside }: NewFailures,
 ): Pick<Defect, "entries" | "sharedTrigger" | "novelty"> {
   const unaccepted = found.flatMap((failure) => listUnaccepted(known, failure));
   // An entry with the same name comes first, because it can then be widened.
-  const sharedTrigger = [...known.filter(({ defect }) => defect === name), ...known]
-    .flatMap((entry) => entry.trigger ?? [])
-    .find((trait) => unaccepted.every(({ traits }) => traits.includes(trait)));
-  const ofName = repeated.flatMap(listObservations).filter((seen) => seen.signature === name);
-  const chosen = {
-    trigger: trigger ?? sharedTrigger ?? presumeRestart(known, name, [...unaccepted, ...ofName]),
-  };
-  const write = (seen: Observation): KnownDefect =>
-    createEntry(seen, hasTrigger(chosen, seen) ? chosen.trigger : undefined);
+  const ofKnown = listTriggers([...known.filter(({ defect }) => defect === name), ...known]);
+  const sharedTrigger = findCommonTrait(ofKnown, unaccepted);
 
-  // A rerun may show the same bug in another way. But it must not take the trigger from the entry.
-  const ofReruns = ofName.filter((seen) => hasTrigger(chosen, seen));
-  const shown = [...unaccepted, ...ofReruns];
+  // A rerun may show the same bug in another way. But it must not take the trigger from the entry,
+  // and a shortened walk has had less to lose.
+  const own = { trigger: trigger ?? sharedTrigger };
+  const ofReruns = repeated
+    .flatMap(listObservations)
+    .filter((seen) => seen.signature === name && hasTrigger(own, seen) && !seen.isTotal);
   // An implied kind with the name of the defect may show alone in the next gate.
-  const isOwn = (seen: Observation): boolean =>
-    !seen.isImplied || (seen.signature === name && hasTrigger(chosen, seen));
-  const own = leaveOutExplained(shown.filter(isOwn)).map(write);
+  const shown = [...unaccepted, ...ofReruns].filter(
+    (seen) => !seen.isImplied || (seen.signature === name && hasTrigger(own, seen)),
+  );
 
+  const candidates = [...listTriggers([own]), ...ofKnown, ...listTriggers(beside)];
+  const write = (some: readonly Observation[]): readonly KnownDefect[] =>
+    partition(some, (seen) => hasTrigger(own, seen)).flatMap((part) =>
+      writeEntries(part, candidates, known),
+    );
+  // What a lost write explains needs no entry that would also accept it from another bug.
+  const ofLosses = beside.filter((entry) =>
+    shown.some((seen) => seen.mayBe && accepts(entry, seen)),
+  );
+  const unexplained = shown.filter((seen) => !ofLosses.some((entry) => accepts(entry, seen)));
+  const entries = [...ofLosses, ...write(leaveOutExplained(unexplained))];
   // What else a violation implies needs an entry only if it came before the trigger.
-  const widened = addEntries(known, own);
-  const rest = found.flatMap((failure) => listUnaccepted(widened, failure)).map(write);
+  const rest = found.flatMap((failure) => listUnaccepted(addEntries(known, entries), failure));
   return {
-    entries: joinEntries([...own, ...rest]),
+    entries: addEntries(entries, write(rest)),
     sharedTrigger: trigger === undefined ? sharedTrigger : undefined,
     novelty: describeNovelty(known, name, unaccepted),
   };
 }
 
-/** No kind and no place tells two bugs with one of these names apart. */
-const PLAIN_NAMES = [LOST_WRITES, "diverged-replicas", "hang"];
+const listTriggers = (entries: readonly Pick<KnownDefect, "trigger">[]): readonly string[] =>
+  entries.flatMap(({ trigger }) => trigger ?? []);
+
+const findCommonTrait = (
+  candidates: readonly string[],
+  observations: readonly Observation[],
+): string | undefined =>
+  candidates.find((trait) => observations.every(({ traits }) => traits.includes(trait)));
 
 /**
- * A short gate has too few walks to prove a trigger. If it has seen a loss only after restarts, its entry
- * must still not accept one without any. Should the restarts have been chance, that costs one red gate.
+ * Each kind gets the first of these triggers without which it has never shown. So the old reads that one bug
+ * leaves after a restart are not accepted at all times, only because a race has the same name.
  */
-function presumeRestart(
-  known: readonly KnownDefect[],
-  name: string,
+function writeEntries(
   observations: readonly Observation[],
-): string | undefined {
-  const isFirstEntry = PLAIN_NAMES.includes(name) && known.every(({ defect }) => defect !== name);
-  const own = observations.filter(({ signature }) => signature === name);
-  return isFirstEntry && own.every(({ traits }) => traits.includes(RESTART)) ? RESTART : undefined;
+  candidates: readonly string[],
+  known: readonly KnownDefect[],
+): readonly KnownDefect[] {
+  const byKind = groupBy(observations, ({ signature, kind }) => `${signature} ${kind}`);
+  return Object.values(byKind).flatMap((alike) => {
+    const isPlain = PLAIN_NAMES.includes(alike[0]!.signature);
+    const trigger = findCommonTrait(isPlain ? [...candidates, RESTART] : candidates, alike);
+    return createEntries(alike, trigger, known);
+  });
 }
+
+/**
+ * No kind and no place tells two bugs with one of these names apart, and a short gate has too few walks to
+ * find a trigger. So if it has seen one only after restarts, its entry accepts none without. That claims no
+ * cause: should the restarts have been chance, it costs one red gate.
+ */
+const PLAIN_NAMES = [LOST_WRITES, "diverged-replicas", "hang"];
 
 /** Says why no entry with its name accepts the defect. Returns undefined if there is no such entry. */
 function describeNovelty(

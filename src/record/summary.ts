@@ -252,7 +252,7 @@ function findDefects(
     ({ signature }) => !counted.some((one) => one.signature === signature),
   );
 
-  const describe = (group: FailureGroup): FoundDefect => {
+  const describe = (group: FailureGroup, earlier: readonly FoundDefect[]): FoundDefect => {
     const { signature: name, sightings, trigger, without } = group;
     const locate = ({ run }: Sighting): string => locateFailure(run.dir, name);
     // The story, the report and the line to reproduce it are those of one failure, or of its reruns.
@@ -304,6 +304,7 @@ function findDefects(
         trigger: trigger?.trait,
         found: sightings.flatMap(({ failures }) => failures),
         repeated: ofReruns.flatMap(({ failures }) => failures),
+        beside: earlier.flatMap((one) => one.defect.entries ?? []),
       }),
       ...(without.length > 0 && { without }),
       run,
@@ -314,9 +315,10 @@ function findDefects(
   };
 
   const names = sortByHarm([...counted, ...further].map(({ signature }) => signature));
-  return sortBy([...counted, ...further], [({ signature }) => names.indexOf(signature)]).map(
-    describe,
-  );
+  const sorted = sortBy([...counted, ...further], [({ signature }) => names.indexOf(signature)]);
+  const found: FoundDefect[] = [];
+  for (const group of sorted) found.push(describe(group, found));
+  return found;
 }
 
 /** @param isPreferred chooses among the failures with one signature. Default: the most harmful is taken. */

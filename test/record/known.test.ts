@@ -42,7 +42,7 @@ type Bug = { readonly needsRestart: boolean } & (
         | "tangled cas";
     }
   | { readonly does: "crash"; readonly place: string }
-  | { readonly does: "lose"; readonly writes: number }
+  | { readonly does: "lose"; readonly writes: number; readonly keepsOlder?: boolean }
 );
 
 const call = (f: string, key: string, value: Json, type = "ok", node = "n1"): readonly Line[] => [
@@ -111,7 +111,8 @@ function act(bug: Bug, key: string): readonly (readonly Line[])[] {
     case "lose": {
       const keys = listLostKeys(bug, key);
       const writes = keys.map((one) => call("write", one, 1));
-      return [...writes, ...overwrite, ...keys.map((one) => call("read", one, null))];
+      const kept = bug.keepsOlder ? [overwrite, writes] : [writes, overwrite];
+      return [...kept.flat(), ...keys.map((one) => call("read", one, null))];
     }
     default:
       return bug satisfies never;
@@ -120,8 +121,8 @@ function act(bug: Bug, key: string): readonly (readonly Line[])[] {
 
 const { config } = validRun();
 
-/** A cluster that is restarted once, and in which all these bugs show. `missed` are the reads of a 1 after that restart. */
-function recordRun(bugs: readonly Bug[], missed?: readonly Json[]) {
+/** A cluster that is restarted once, and in which all these bugs show. `missed` follows a write of 1 and that restart. */
+function recordRun(bugs: readonly Bug[], missed?: readonly (readonly Line[])[]) {
   const keys = bugs.map((_, i) => "abc"[i]!);
   const actAll = (isAfter: boolean) =>
     bugs.flatMap((bug, i) => (bug.needsRestart === isAfter ? act(bug, keys[i]!) : []));
@@ -132,7 +133,7 @@ function recordRun(bugs: readonly Bug[], missed?: readonly Json[]) {
     ...actAll(false),
     ...(missed ? [call("write", "z", 1)] : []),
     fault("f1", "begin"),
-    ...(missed ?? []).map((value) => call("read", "z", value)),
+    ...(missed ?? []),
     call("write", "z", 2),
     fault("f1", "end"),
     ...actAll(true),
@@ -183,7 +184,8 @@ const print = (conclusion: Conclusion): string =>
 
 const OLD: Bug = { does: "old read", needsRestart: false };
 const BLIND: Bug = { does: "blind cas", needsRestart: false };
-const lose = (writes: number): Bug => ({ does: "lose", writes, needsRestart: true });
+const forget = (writes: number) => ({ does: "lose", writes, needsRestart: false }) as const;
+const lose = (writes: number): Bug => ({ ...forget(writes), keepsOlder: true, needsRestart: true });
 const crash = (place: string): Bug => ({ does: "crash", place, needsRestart: false });
 
 const EFFECTS: readonly Bug[] = [
@@ -284,18 +286,58 @@ test("a loss that has shown only after restarts is accepted only after one, howe
   expect(formatLine(gate([], [lose(2)], [early]))).not.toContain("trigger");
 });
 
-test("the entry for a loss of all data accepts that in a longer walk too", () => {
-  expect(gate(accept(lose(60)), [lose(700)]).status).toBe("valid");
-  expect(gate(accept(lose(20)), [lose(700)]).status).toBe("invalid");
+test.each([
+  ["one loss of all data", [forget(60)], 200],
+  ["two such losses of about the same size", [forget(20), forget(60)], 200],
+  ["a loss of all data that has outgrown another", [forget(5), forget(60)], "all"],
+  ["that, and as large a loss of the last writes", [forget(5), forget(60), lose(60)], 200],
+])("the entry for %s has the bound that has held", (_, bugs, maxLost) => {
+  const known = readEntries(formatLine(gate([], ...bugs.map((bug) => [bug]))));
+
+  expect(known).toMatchObject([{ maxLost }]);
+  expect(gate(known, [forget(700)]).status).toBe(maxLost === "all" ? "valid" : "invalid");
 });
 
+test("a loss of all data beyond the known bound is new, and its line then accepts any size", () => {
+  const conclusion = gate(accept(forget(2)), [forget(40)]);
+
+  expect(conclusion.status).toBe("invalid");
+  expect(formatLine(conclusion)).toContain("maxLost: all");
+});
+
+test("a kind that has shown only with the trigger of another defect is not accepted without it", () => {
+  const line = formatLine(gate([], [lose(2)], [BLIND], [{ ...OLD, needsRestart: true }]));
+
+  expect(line).toContain('{ defect: wrong-answers, kinds: "stale read", trigger: restart }');
+  expect(line).toContain('{ defect: wrong-answers, kinds: "stale cas" }');
+  expect(gate(readEntries(line), [OLD]).status).toBe("invalid");
+});
+
+test("a count belongs to the known defect, although its cluster has a new one too", () => {
+  const text = print(gate(accept(lose(2)), [BLIND, lose(2)]));
+
+  expect(text).toMatch(/linearizable no \(new and known\).*lost writes 2\s\(known\)/s);
+});
+
+test("the line of a known defect has its kinds", () => {
+  expect(print(gate(accept(OLD), [OLD]))).toContain("known      wrong-answers (stale read), in 1");
+});
+
+const readZ = (value: Json): readonly Line[] => call("read", "z", value);
+const REFUSED_AT_1 = call("cas", "z", [1, 3], "fail").map((line, i) =>
+  i === 0 ? line : { ...line, error: "mismatch" },
+);
+
 test.each([
-  ["never seen again", [null], true],
-  ["read later", [null, 1], false],
-])("a known loss accepts a missed write only if that is gone (%s)", (_, missed, isLoss) => {
+  ["stale read", "never seen again", [readZ(null)], true],
+  ["stale read", "read later", [readZ(null), readZ(1)], false],
+  ["stale cas", "never seen again", [call("cas", "z", [null, 3])], true],
+  ["wrong refusal", "never seen again", [REFUSED_AT_1], true],
+  ["wrong refusal", "read later", [REFUSED_AT_1, readZ(1)], false],
+])("a known loss accepts a %s only if the write is gone (%s)", (pattern, _, missed, isLoss) => {
   const [failure] = diagnose(recordRun([], missed)).violations.map(summarizeFailure);
 
-  expect(failure!.violation.pattern).toBe("stale read");
+  expect(failure!.violation.pattern).toBe(pattern);
   expect(isKnown(accept(lose(2)), failure!)).toBe(isLoss);
 });
 
