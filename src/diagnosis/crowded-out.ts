@@ -46,9 +46,8 @@ export const findCrowdedOut = memoize((history: History): CrowdedOut => {
     if (check.answer === "valid" && !check.isOpen) continue;
 
     const example = check.answer === "invalid" && budget.left > 0 && check.explain(budget, rest);
-    if (example && example.operations.length > 0)
-      findings.push(showCounterexample(example, history));
-    else openKeys++;
+    if (!example || example.operations.length === 0) openKeys++;
+    else findings.push(showCounterexample(example, history));
   }
   return { findings, openKeys };
 });

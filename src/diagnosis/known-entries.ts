@@ -71,12 +71,13 @@ export function createEntries(
 ): readonly KnownDefect[] {
   const earlier = known.find((one) => one.defect === LOST_WRITES && one.trigger === trigger);
   const isUnbounded = hasOutgrownBounds(observations, earlier?.maxLost);
+  const findBound = (lost: number): number | typeof ALL => (isUnbounded ? ALL : addMargin(lost));
   return joinEntries(
     observations.map(({ signature, kind, place, lost }) => ({
       defect: signature,
       kinds: hasSeveralKinds(signature) ? [kind] : undefined,
       places: place === undefined ? undefined : [place],
-      maxLost: lost === undefined ? undefined : isUnbounded ? ALL : addMargin(lost),
+      maxLost: lost === undefined ? undefined : findBound(lost),
       trigger,
     })),
   );
