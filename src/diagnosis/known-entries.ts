@@ -3,7 +3,7 @@
  * printed. Like a snapshot, kvtest writes it and a person reads it. Pure.
  */
 
-import { difference, maxBy, minBy, partition, union } from "es-toolkit";
+import { difference, maxBy, minBy, union } from "es-toolkit";
 import { formatCount, formatList, formatNumber } from "../../checker/base/text.js";
 import { describeTrait, type KnownDefect } from "../core/traits.js";
 import { isAmongKinds, leaveOutExplained } from "./kinds.js";
@@ -89,7 +89,8 @@ export function createEntries(
  */
 function hasOutgrownBounds(all: readonly Observation[], earlier: KnownDefect["maxLost"]): boolean {
   const losses = all.flatMap(({ lost, isTotal }) => (lost === undefined ? [] : { lost, isTotal }));
-  const [total, partial] = partition(losses, ({ isTotal }) => isTotal === true);
+  const total = losses.filter(({ isTotal }) => isTotal === true);
+  const partial = losses.filter(({ isTotal }) => isTotal === false);
   const smallest = minBy(total, ({ lost }) => lost);
   if (smallest === undefined) return false;
 

@@ -6,25 +6,36 @@
 import { countWhile } from "../../checker/base/lists.js";
 import type { History, Operation } from "../../checker/history/operation.js";
 import { valueWritten } from "../../checker/model/register.js";
+import { listTrials } from "../../checker/run/run-record.js";
 import type { LostWrites } from "../../checker/verdict.js";
 import { isAcknowledgedWrite } from "./earlier-traits.js";
 
 export interface Extent {
   /** The most writes that were lost at once: in a row, or of those between two faults. */
   readonly lost: number;
-  /** Set if no older write has survived. The bug may then have lost more, had there been more. */
+  /**
+   * Whether no older write has survived, so that the bug may have lost more, had there been more. Absent if
+   * the older ones were not all read again.
+   */
   readonly isTotal?: boolean;
 }
 
-export function measureLoss(history: History, { count, invoked = [] }: LostWrites): Extent {
+export function measureLoss(history: History, { count, total, invoked = [] }: LostWrites): Extent {
   // A counter does not show which of its additions are lost.
   if (invoked.length < count) return { lost: count };
 
   const events = new Set(invoked);
-  const [first = 0, ...later] = countRows(history, events);
-  const others = later.reduce((most, row) => Math.max(most, row), 0);
-  const lost = Math.max(first, others, countBetweenFaults(history, events));
-  return first === lost && first > others ? { lost, isTotal: true } : { lost };
+  const rows = countRows(history, events, 0);
+  const lost = rows.reduce((most, row) => Math.max(most, row), countBetweenFaults(history, events));
+  const hasLostAll = ([first, ...later]: readonly number[]): boolean =>
+    first === lost && later.every((row) => row < lost);
+  if (hasLostAll(rows)) return { lost, isTotal: true };
+
+  // A trial reads back only its own keys for certain.
+  const earliest = invoked.reduce((least, event) => Math.min(least, event), Infinity);
+  const { from = 0 } = listTrials(history).findLast((trial) => trial.from <= earliest) ?? {};
+  const hasSurvivor = total !== undefined && !hasLostAll(countRows(history, events, from));
+  return hasSurvivor ? { lost, isTotal: false } : { lost };
 }
 
 function countBetweenFaults({ faults }: History, lost: ReadonlySet<number>): number {
@@ -34,8 +45,8 @@ function countBetweenFaults({ faults }: History, lost: ReadonlySet<number>): num
   return counts.reduce((most, count) => Math.max(most, count), 0);
 }
 
-/** The numbers of lost writes before, between and after those that have survived, and whose loss would have shown. */
-function countRows(history: History, lost: ReadonlySet<number>): readonly number[] {
+/** From an event on, the numbers of lost writes before, between and after those that have survived, and whose loss would have shown. */
+function countRows(history: History, lost: ReadonlySet<number>, from: number): readonly number[] {
   const { operations } = history;
   const names = new Set(operations.filter(({ invoked }) => lost.has(invoked)).map(({ f }) => f));
   const lastOfKey = new Map(operations.filter(mayOverwrite).map((op) => [op.key, op]));
@@ -43,7 +54,7 @@ function countRows(history: History, lost: ReadonlySet<number>): readonly number
     mayOverwrite(op) && (lastOfKey.get(op.key) !== op || valueWritten(op) === null);
 
   const rows = [0];
-  for (const op of operations) {
+  for (const op of operations.filter(({ invoked }) => invoked >= from)) {
     if (lost.has(op.invoked)) rows[rows.length - 1]!++;
     else if (names.has(op.f) && isAcknowledgedWrite(op, history) && !isHidden(op)) rows.push(0);
   }

@@ -9,6 +9,7 @@ import { describeEntry } from "../diagnosis/known-entries.js";
 import type { Observation } from "../diagnosis/observations.js";
 import type { Outline } from "../diagnosis/outline.js";
 import { LOST, STALE } from "../diagnosis/scorecard.js";
+import { hasSeveralKinds } from "../diagnosis/signature.js";
 import type { RunSummary } from "../record/cluster.js";
 import { countKnown, listObservations, listUnaccepted } from "../record/known.js";
 import type { Conclusion } from "../record/summary.js";
@@ -77,7 +78,7 @@ function findOrigins(
   ]);
 }
 
-/** The kinds of violation that a row counts. The other rows are about the whole history. */
+/** The kinds of violation that a row counts. The other rows are refuted by any that is about data. */
 const COUNTED_KINDS = new Map<string, readonly string[]>([
   [STALE, [...OLD_VALUES, "lost write"]],
   [LOST, ["lost write"]],
@@ -86,7 +87,10 @@ const COUNTED_KINDS = new Map<string, readonly string[]>([
 
 /** Those observations of a cluster that may have refuted this row. */
 function selectCounted(name: string, all: readonly Observation[]): readonly Observation[] {
-  const counted = all.filter((seen) => isAmongKinds(seen, COUNTED_KINDS.get(name) ?? []));
+  const kinds = COUNTED_KINDS.get(name);
+  const counted = all.filter((seen) =>
+    kinds ? isAmongKinds(seen, kinds) : hasSeveralKinds(seen.signature),
+  );
   return counted.length > 0 ? counted : all;
 }
 

@@ -22,8 +22,13 @@ test.each([
       .filter(({ value }) => marks[Number(value)] === "x")
       .map((op) => op.invoked);
 
-    const extent = measureLoss(history, { count: invoked.length, possibly: 0, invoked });
+    const unsettled = { count: invoked.length, possibly: 0, invoked };
 
-    expect([extent.lost, extent.isTotal === true]).toEqual([count, isTotal]);
+    expect(measureLoss(history, { ...unsettled, total: marks.length })).toEqual({
+      lost: count,
+      isTotal,
+    });
+    // Without a read-back, the other writes may be lost too.
+    expect(measureLoss(history, unsettled).isTotal).toBe(isTotal || undefined);
   },
 );

@@ -22,6 +22,7 @@ import {
   type TestResult,
 } from "../../src/gate/test-result.js";
 import { isKnown } from "../../src/record/known.js";
+import type { SearchRecord } from "../../src/record/records.js";
 import { type Conclusion, summarizeRun } from "../../src/record/summary.js";
 import { renderReport } from "../../src/report/report.js";
 import { exit, fault, type Line, note, toHistory } from "../checker/run/complete-run.js";
@@ -38,6 +39,7 @@ type Bug = { readonly needsRestart: boolean } & (
         | "many old reads"
         | "lost update"
         | "wrong refusal"
+        | "hard key"
         | "tangled reads"
         | "tangled cas";
     }
@@ -97,6 +99,15 @@ function act(bug: Bug, key: string): readonly (readonly Line[])[] {
         call("write", key, 2),
       ];
     }
+    case "hard key": {
+      // Each value is left as often as it is entered, so all orders but the last step fit.
+      const swaps = range(6).flatMap((from) => range(6).map((to) => [from + 10, to + 10]));
+      const calls = [...swaps, [10, 16], [10, 17]].map((swap, i) =>
+        byProcess(i + 1, call("cas", key, swap)),
+      );
+      const [begins, ends] = [0, 1].map((part) => calls.map((lines) => lines[part]!));
+      return [call("write", key, 10), begins!, ends!, call("write", key, 2)];
+    }
     case "tangled cas": {
       const [begin, end] = byProcess(1, call("cas", key, [0, 2]));
       const meanwhile = [call("write", key, 1), call("read", key, 1)];
@@ -148,8 +159,12 @@ function recordRun(bugs: readonly Bug[], missed?: readonly (readonly Line[])[]) 
   return checkHistory(history, { expectedChecks: ["linearizable", "durable"] });
 }
 
-function runCluster(number: number, bugs: readonly Bug[], known: readonly KnownDefect[]) {
-  const checked = { ...recordRun(bugs), config: { ...config!, known } };
+function runCluster(
+  number: number,
+  judged: ReturnType<typeof recordRun>,
+  known: readonly KnownDefect[],
+) {
+  const checked = { ...judged, config: { ...config!, known } };
   const run = { dir: `${number}`, ...checked, ...diagnose(checked) };
   const summary = summarizeRun({ ...run, logs: [], interrupted: false, warnings: [] });
   return [
@@ -158,11 +173,19 @@ function runCluster(number: number, bugs: readonly Bug[], known: readonly KnownD
   ];
 }
 
-function gate(known: readonly KnownDefect[], ...clusters: readonly (readonly Bug[])[]): Conclusion {
+function conclude(known: readonly KnownDefect[], records: readonly SearchRecord[]): Conclusion {
   const shares = [{ name: "usual", subject: "0", share: 1, effects: [] }];
-  const records = clusters.flatMap((bugs, number) => runCluster(number, bugs, known));
   return concludeSearch({ shares, untested: [], known }, records, new Map());
 }
+
+const gate = (
+  known: readonly KnownDefect[],
+  ...clusters: readonly (readonly Bug[])[]
+): Conclusion =>
+  conclude(
+    known,
+    clusters.flatMap((bugs, number) => runCluster(number, recordRun(bugs), known)),
+  );
 
 const readEntries = (line: string): readonly KnownDefect[] => suiteSchema.parse(parse(line)).known!;
 const formatLine = ({ outline, defects }: Conclusion): string =>
@@ -317,6 +340,28 @@ test("a count belongs to the known defect, although its cluster has a new one to
   const text = print(gate(accept(lose(2)), [BLIND, lose(2)]));
 
   expect(text).toMatch(/linearizable no \(new and known\).*lost writes 2\s\(known\)/s);
+});
+
+test("a new crash on the cluster of a known loss has refuted no row", () => {
+  const text = print(gate(accept(lose(2)), [crash("evict"), lose(2)]));
+
+  expect(text).toContain("linearizable no (known)");
+});
+
+test("a key that is too hard to search beside a known defect gets a note", () => {
+  const listNotes = (...bugs: readonly Bug[]) => gate(accept(OLD), bugs).outline.notes ?? [];
+
+  expect(listNotes(OLD)).toEqual([]);
+  expect(listNotes(OLD, { ...OLD, does: "hard key" }).join()).toContain(
+    "1 key could not be searched",
+  );
+});
+
+test("a wrong answer that a known loss explains gets no entry of its own", () => {
+  const clusters = [recordRun([lose(2)]), recordRun([], [readZ(null)])];
+  const records = clusters.flatMap((run, number) => runCluster(number, run, []));
+
+  expect(readEntries(formatLine(conclude([], records)))).toMatchObject([{ defect: "lost-writes" }]);
 });
 
 test("the line of a known defect has its kinds", () => {
