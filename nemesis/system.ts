@@ -276,7 +276,11 @@ export interface System {
   promote?(node: NodeName): Promise<void>;
   /** Rejects until this emptied node is repaired. */
   checkRepair?(node: NodeName): Promise<unknown>;
+  /** What a node says about itself, such as its role and its term. Rejects if it does not answer. */
+  status?(node: NodeName): Promise<StatusFields>;
 }
+
+export type StatusFields = { readonly [name: string]: string | number | boolean | null };
 
 /** What was actually done, with resolved nodes and grudge. Recorded in the history as JSON. */
 export type FaultDetails = JsonObject;

@@ -67,6 +67,8 @@ export type RunEventValues = {
   readonly "read-back": null;
   /** The database reports another leader, or null if it now has none. */
   readonly leader: string | null;
+  /** A node was asked about itself. No verdict rests on that. */
+  readonly status: NodeStatus;
   /** A timer of kvtest has fired so many milliseconds late. */
   readonly late: Parsed<typeof lateTimer>;
   /** The disk of the run was measured to be full. The text says what to do. */
@@ -305,6 +307,8 @@ const dataCoverage = z.object({
   edgeCases: z.optional(texts),
   /** Whether the usual keys of walks were sent without the prefix of the run. */
   hasBareKeys: maybe(z.boolean()),
+  /** Set if 0 was sent as another number although no edge case is in use. Earlier releases do not say. */
+  avoidsZero: maybe(z.boolean()),
   untested: z.optional(remarks),
   /** The edge cases that the database accepted before the run, and did not return as they were. */
   changed: z.optional(remarks),
@@ -366,6 +370,22 @@ const runStarted = z.extend(dataCoverage, {
 const leftOut = z.object({ untested: remarks, faults: texts });
 const unparked = z.object({ waitedMs: count });
 const lateTimer = z.object({ ms: amount });
+
+/** What a node has said about itself, or why it has not. */
+export type NodeStatus = Parsed<typeof nodeStatus>;
+const nodeStatus = z.object({
+  node: z.string(),
+  /** By their paths in the reply, such as `raft/term`. */
+  fields: maybe(z.record(z.string(), z.union([z.string(), z.number(), z.boolean(), z.null()]))),
+  error: maybe(z.string()),
+});
+
+/** The answers of the nodes to the request for their status, in their order. */
+export const listStatuses = ({ run = [] }: History) =>
+  run.flatMap(({ f, index, time, value }) => {
+    const status = f === "status" ? nodeStatus.safeParse(value).data : undefined;
+    return status === undefined ? [] : [{ index, time, ...status }];
+  });
 
 /** How busy the machine was while a parked cluster was waited for. */
 export type WaitLoad = Parsed<typeof waitLoad>;

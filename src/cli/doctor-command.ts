@@ -21,6 +21,7 @@ import { checkEnvironment, type EnvironmentCheck } from "../setup/doctor/check-e
 import { checkHosts } from "../setup/doctor/check-hosts.js";
 import { describeDatabase } from "../setup/doctor/describe-database.js";
 import { describeSmokeTest } from "../setup/doctor/try-database.js";
+import { tryStatus } from "../setup/doctor/try-status.js";
 import { EXIT, UsageError } from "./exit.js";
 import { addProjectDatabase, allowOnly, hideUnlessAll, listGivenOptions } from "./given-options.js";
 import { addOptions, readTestFlags } from "./test-options.js";
@@ -145,7 +146,7 @@ async function tryDefinition(file: string, flags: object, isJson: boolean): Prom
     if (survey.results.firstWrites === undefined) {
       return [started, "the client has no read and write to try out"];
     }
-    return [started, ...describeSmokeTest(survey)];
+    return [started, ...describeSmokeTest(survey), ...(await tryStatus(cluster))];
   });
 
   const end = `No mistake found in ${file}. kvtest doctor --db ${REFERENCE} checks this machine.`;

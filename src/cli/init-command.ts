@@ -21,14 +21,16 @@ import { quoteArgument } from "../core/quote-argument.js";
 import { HIDDEN, hideInMessage } from "../core/secrets.js";
 import { listNestedComposeFiles } from "../database/compose/compose.js";
 import { findComposeFile } from "../database/compose/compose-file.js";
-import type { DatabaseDefinition } from "../database/definition.js";
+import { type DatabaseDefinition, isLeaderFoundByWrites } from "../database/definition.js";
 import { DATABASES } from "../database/known/catalogue.js";
 import type { Quorum } from "../database/quorums.js";
+import { formatSetting } from "../database/smoke-test/mistake.js";
 import { findTemplates, type TemplateFields } from "../database/templates/protocols.js";
 import { listShellLimits } from "../database/templates/shell.js";
 import { describeRunError } from "../harness/worker.js";
 import { FAILOVER_LIMIT_MS } from "../plan/cast.js";
 import { describeSmokeTest } from "../setup/doctor/try-database.js";
+import { tryStatus } from "../setup/doctor/try-status.js";
 import { type PastedTemplates, readCommands } from "../setup/init/commands.js";
 import { UnclearRequest } from "../setup/init/curl.js";
 import { EXAMPLES } from "../setup/init/curl-line.js";
@@ -54,12 +56,14 @@ import {
   SNAPSHOT_STEP,
 } from "../setup/init/files.js";
 import { learnReplies, UnacknowledgedWrites } from "../setup/init/learn.js";
+import { learnLeader, type Takeover } from "../setup/init/learn-leader.js";
 import { measureFailoverOf } from "../setup/init/measure-failover.js";
 import {
   addOperations,
   type Operation,
   type OperatorAnswers,
   readOperations,
+  readStatusRequest,
   takeOperations,
 } from "../setup/init/operators.js";
 import { listHomePaths, shortenPaths } from "../setup/init/paths.js";
@@ -304,6 +308,7 @@ async function describeOwnStore(dir: string, givenFlags: InitFlags) {
   const pasted = readRequests(flags);
   const operations = readOperations(flags, flags.compose !== undefined);
   let draft = draftDefinition(basename(resolve(dir)), dir, flags, pasted.port);
+  draft = { ...readStatusRequest(flags), ...draft };
   if (pasted.tls !== undefined) draft = { ...draft, tls: { ...pasted.tls, ...draft.tls } };
   draft = shortenPaths(draft, resolve(dir));
   const countNodes = () =>
@@ -332,7 +337,8 @@ async function describeOwnStore(dir: string, givenFlags: InitFlags) {
           if (templates !== null) tried = { [templates.name]: templates.requests };
           return started.smokeTest(corrected);
         };
-        return learnReplies(smokeTest, definition, { ...intended, ...tried });
+        const lesson = await learnReplies(smokeTest, definition, { ...intended, ...tried });
+        return { ...lesson, facts: [...lesson.facts, ...(await tryStatus(started.cluster))] };
       },
     ).catch((error: unknown) => {
       const { cause } = error instanceof UsageError ? error : {};
@@ -403,13 +409,14 @@ async function describeOwnStore(dir: string, givenFlags: InitFlags) {
   const definition = { ...draft, ...learned };
   const shareable = referToSecrets(addOperations(definition, operations), process.env);
   const format = (
-    failover: DatabaseDefinition["failover"],
+    measured: Pick<DatabaseDefinition, "failover" | "leader">,
     working: readonly Operation[],
   ): string => {
     const others = operations.filter((one) => !working.includes(one));
-    const { rest, taken } = takeOperations(shareable.definition, others);
+    const whole = addOperations({ ...definition, ...measured }, operations);
+    const { rest, taken } = takeOperations(referToSecrets(whole, process.env).definition, others);
     const facts = { nodes: countNodes(), slowestMs: survey.slowestMs, open, unproven: taken };
-    return formatOwnSuite({ ...rest, failover }, facts);
+    return formatOwnSuite(rest, facts);
   };
   const complete = async (signal: AbortSignal) => {
     const run = {
@@ -417,17 +424,17 @@ async function describeOwnStore(dir: string, givenFlags: InitFlags) {
       ...(countNodes() !== null && { nodes: countNodes()! }),
     };
     const plain = { ...definition, run, edgeCases: [] };
-    const failover = definition.failover ?? (await learnFailover(plain, dir, signal));
-    const timed = { ...plain, ...(failover !== undefined && { failover }) };
-    const working = await selectWorking(operations, timed, { dir, signal });
-    const hasNews = failover !== definition.failover || operations.length > 0;
+    const measured =
+      definition.failover === undefined ? await learnFailover(plain, dir, signal) : {};
+    const working = await selectWorking(operations, { ...plain, ...measured }, { dir, signal });
+    const hasNews = measured.failover !== undefined || operations.length > 0;
     const lacksOperation = working.length < operations.length;
-    return hasNews ? { suite: format(failover, working), lacksOperation } : undefined;
+    return hasNews ? { suite: format(measured, working), lacksOperation } : undefined;
   };
 
   const completeOpen = `complete the line of ${SUITE} that is marked ${OPEN}, and try it with ${KVTEST} doctor`;
   return {
-    suite: format(definition.failover, []),
+    suite: format({}, []),
     complete: open === null ? complete : null,
     steps: { ...listOwnSteps(definition), secrets: shareable.variables.map(({ name }) => name) },
     next: [
@@ -444,25 +451,26 @@ async function describeOwnStore(dir: string, givenFlags: InitFlags) {
 }
 
 /**
- * Measures and prints how long a failover takes. Returns undefined if it
- * could not be measured, in which case later runs measure it.
+ * Measures and prints how long a failover takes. Resolves with the fields that follow from
+ * that. There are none if it could not be measured, in which case later runs measure it.
  */
 async function learnFailover(
   definition: DatabaseDefinition,
   dir: string,
   interrupted: AbortSignal,
-): Promise<DatabaseDefinition["failover"]> {
+): Promise<Pick<DatabaseDefinition, "failover" | "leader">> {
   let logs = "";
-  const say = (text: string): undefined => {
+  const say = (text: string): Record<string, never> => {
     process.stdout.write(`failover: ${text}\n${logs}`);
     logs = "";
+    return {};
   };
   try {
     const loaded = await loadDatabase(definition, resolve(dir));
     if (!loaded.ok) throw new UsageError("invalid options:", loaded.problems);
     const { test, database } = requireResolved(loaded.value);
     const { nodes, recoveryTimeoutMs = FAILOVER_LIMIT_MS } = test;
-    if (nodes.length < 2) return undefined;
+    if (nodes.length < 2) return {};
     if (findStatedFailover(database) !== undefined) {
       return say("not tested, because the definition sends all writes to one node");
     }
@@ -476,11 +484,11 @@ async function learnFailover(
     const observer = new ProgressLine(false).observeStatus();
     const overdue = AbortSignal.timeout(limitMs);
     const signal = AbortSignal.any([interrupted, overdue]);
-    const ms = await runAside({
+    const { ms, takeover } = await runAside({
       name: "failover",
       interrupted,
       ask: (place) => measureFailoverOf(loaded.value, { ...place, signal, observer }),
-      hasFailed: (measured) => typeof measured !== "number",
+      hasFailed: (measured) => typeof measured.ms !== "number",
       onLogs: (folder) => (logs = `  logs of the nodes: ${folder}\n`),
     });
     if (typeof ms === "string") {
@@ -491,16 +499,45 @@ async function learnFailover(
       say(
         `none was seen: keys stayed blocked for ${formatDuration(recoveryTimeoutMs)} while one node was stopped`,
       );
-      if (await confirmNoFailover()) return "never";
+      if (await confirmNoFailover()) return { failover: "never" };
       return say(
         `left open. If the store is meant to have none, add "failover: never" to its definition in ${SUITE}. Otherwise read its logs.`,
       );
     }
     say(`the other nodes served every key within ${formatDuration(ms)}`);
-    return `${ms / 1000}s`;
+    return { failover: `${ms / 1000}s`, ...(takeover && noteLeader(definition, takeover)) };
   } catch (error) {
     return say(`not measured: ${interrupted.aborted ? "interrupted" : describeRunError(error)}`);
   }
+}
+
+/** Prints how later runs will find the leader, and returns the field for that if the definition needs one. */
+function noteLeader(
+  definition: DatabaseDefinition,
+  takeover: Takeover,
+): Pick<DatabaseDefinition, "leader"> {
+  if (definition.leader !== undefined) return {};
+
+  const leader = learnLeader(definition, takeover);
+  const seen = `leader: the others took over from ${takeover.leader}`;
+  if (typeof leader === "object") {
+    const sign = formatSetting(leader.ok![0]!);
+    process.stdout.write(
+      hideInMessage(`${seen}. Only its status had ${sign}, and then only one other\n`),
+    );
+    return { leader };
+  }
+
+  if (!isLeaderFoundByWrites(definition)) {
+    const advice =
+      definition.status === undefined
+        ? "With --status, init looks for a request that names it"
+        : "To name it by a request, add the field leader";
+    process.stdout.write(
+      `${seen}. Runs find the leader by the traffic between the nodes. ${advice}\n`,
+    );
+  }
+  return {};
 }
 
 /** A broken failover looks like none, so only a person can say that the store is meant to have none. */

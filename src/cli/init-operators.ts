@@ -16,6 +16,7 @@ import { ProgressLine } from "./progress-line.js";
 
 export const addOperatorOptions = (command: Command): Command =>
   command
+    .option("--status <command>", "asks a node about itself, such as its role and its term")
     .option("--transfer <command>", "makes the node {name} lead, or the leader step down")
     .option("--remove <command>", "removes the member {name}")
     .option("--add <command>", "adds it again, before it starts without data")
@@ -30,6 +31,10 @@ export async function askForOperators(
   ask: Ask,
 ): Promise<void> {
   const askOnce: Ask = async (flag, message) => flags[flag] ?? ask(flag, message);
+  await askOnce(
+    "status",
+    "Which command shows what a node thinks of itself, such as its role and its term? Enter: none",
+  );
   await askOnce(
     "transfer",
     "Many bugs need an operator. Which command hands the lead to the node {name}? Enter: none",

@@ -367,7 +367,7 @@ export class Cluster implements TestCluster {
     }));
 
     const { faults: network } = this.#network;
-    const { leader, actions, checkRepair, administer } = this.#program;
+    const { leader, actions, checkRepair, status, administer } = this.#program;
     const listNodes = (): readonly RunningNode[] => this.#runningNodes();
     return {
       targets,
@@ -376,6 +376,7 @@ export class Cluster implements TestCluster {
       ...(leader === null ? {} : { leader: () => leader(listNodes()) }),
       ...(actions && { actions }),
       ...(checkRepair && { checkRepair }),
+      ...(status && { status }),
       ...administer?.(listNodes),
       ...this.#membership(),
     };

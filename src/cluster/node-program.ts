@@ -80,6 +80,7 @@ export interface NodeProgram {
   readonly versions?: (node: string) => Pick<Target, "setVersion" | "startedVersion">;
   readonly actions?: System["actions"];
   readonly checkRepair?: System["checkRepair"];
+  readonly status?: System["status"];
   /** Whether others can join this node, which is ready. Never rejects. Default: always. */
   isJoinable?(node: Endpoint): Promise<boolean>;
   /**

@@ -41,6 +41,12 @@ const UNUSUAL_MAX = 1000;
 /** Stands in for 0. No built-in workload writes this number, and it fits in 32 bits. */
 export const INSTEAD_OF_ZERO = 1_000_000_000;
 
+/** Exchanges 0 and `INSTEAD_OF_ZERO`. It is its own inverse. */
+export function swapZero(value: Json): Json {
+  if (value === 0) return INSTEAD_OF_ZERO;
+  return value === INSTEAD_OF_ZERO ? 0 : value;
+}
+
 const WHOLE_PLAIN_KEY = new RegExp(`^${PLAIN_KEY}$`);
 
 /**
@@ -152,12 +158,11 @@ export class Encoding {
 
   /**
    * Swaps 0 and `INSTEAD_OF_ZERO` if the edge case "zero" is left out, because a workload would
-   * otherwise send 0 as an ordinary number. The swap is its own inverse.
+   * otherwise send 0 as an ordinary number.
    */
   #avoidZero(value: Json): Json {
     if (this.#edgeCases.length === 0 || this.#edgeCases.includes("zero")) return value;
-    if (value === 0) return INSTEAD_OF_ZERO;
-    return value === INSTEAD_OF_ZERO ? 0 : value;
+    return swapZero(value);
   }
 
   /** The edge case of a key and the values sent for it, or null if the key has no edge case. */

@@ -4,6 +4,7 @@
  */
 
 import type { Json } from "../../checker/history/event.js";
+import type { NodeStatus } from "../../checker/run/run-record.js";
 import type { Fault } from "../../nemesis/fault.js";
 import type { Completion } from "./client.js";
 import type { NodeDescription } from "./test-cluster.js";
@@ -27,7 +28,8 @@ export type HoldOrder =
 
 /** An order that gets an answer, and leaves the run where it is. */
 export type ClusterOrder =
-  | { readonly do: "describe" }
+  /** With `asksStatus`, the answer waits for the status of each node. */
+  | { readonly do: "describe"; readonly asksStatus?: boolean }
   | HoldRequest
   /** A fault that does not `last` is reverted at once. */
   | { readonly do: "inject"; readonly fault: Fault; readonly lasts: boolean }
@@ -86,6 +88,8 @@ export type HoldAnswer =
 export interface HeldState {
   readonly nodes: readonly NodeDescription[];
   readonly faults: readonly HeldFault[];
+  /** Present if it was asked for, and the definition has a request for it. */
+  readonly statuses?: readonly NodeStatus[];
 }
 
 /** A fault that is in effect. */

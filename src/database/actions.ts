@@ -1,20 +1,22 @@
-/** The `actions` of a definition: what an operator does to a running cluster. */
+/** What an operator does to a running cluster: the `actions` of a definition, and its requests `repair` and `status`. */
 
+import { once } from "node:events";
 import { resolve } from "node:path";
 import * as z from "zod";
 import { parseData } from "../../checker/base/json.js";
 import { errorMessage, invalidValue } from "../../checker/base/text.js";
 import { FAULT_KINDS } from "../../nemesis/fault-kinds.js";
 import { quoteFailure, runWithin } from "../../nemesis/host/run-program.js";
-import type { OperatorAction, System } from "../../nemesis/system.js";
+import type { OperatorAction, StatusFields, System } from "../../nemesis/system.js";
 import { TimeoutError } from "../../nemesis/timeout.js";
 import { type ClusterDefinition, commonToNodes, type NodeSpec } from "../cluster/launch.js";
 import type { Address } from "../core/endpoint.js";
 import { shorten } from "../core/exchange-text.js";
 import { code, type Output } from "../core/fields.js";
-import { runForeignCode } from "../core/foreign-code.js";
+import { ignoreLaterErrors, runForeignCode } from "../core/foreign-code.js";
 import { hideSecrets } from "../core/secrets.js";
 import { isAddressable, runStep, type Step, type StepOptions } from "./after-start.js";
+import { readStatusReply } from "./node-status.js";
 import { protocolRequests } from "./protocol-request.js";
 import { reportsError } from "./templates/template.js";
 
@@ -61,9 +63,15 @@ export const actionsSchema = z.record(z.string(), action).superRefine((actions, 
 
 export const repairCheck = z.strictObject({ until: command });
 
+export const statusRequest = z.union(
+  [...commandForms, z.strictObject({ do: command, fields: z.array(z.string().min(1)).min(1) })],
+  "expected a line of shell, { command, args }, a request such as { path: /status } or { redis: ROLE }, a function, or { do, fields }",
+);
+
 type WithActions = ClusterDefinition & {
   readonly actions?: Output<typeof actionsSchema>;
   readonly repair?: string | Output<typeof repairCheck>;
+  readonly status?: Output<typeof statusRequest>;
 };
 type Command = Output<typeof command>;
 
@@ -94,7 +102,19 @@ const toStep = (written: string | Step): Step =>
 const findRepairCheck = ({ repair }: WithActions): Command | undefined =>
   typeof repair === "object" ? repair.until : undefined;
 
-/** The commands and requests of all actions and of `repair`, each with its place in the definition. */
+/** The request for a status in its long form. Unlike an action, it changes nothing, so its usual method is GET. */
+export function findStatusRequest({ status }: Pick<WithActions, "status">): {
+  readonly do: Command;
+  readonly fields?: readonly string[];
+} | null {
+  if (status === undefined) return null;
+
+  const long = typeof status === "object" && "do" in status ? status : { do: status };
+  const isHttp = typeof long.do === "object" && "path" in long.do;
+  return isHttp ? { ...long, do: { method: "GET", ...long.do } } : long;
+}
+
+/** The commands and requests of all actions, of `repair` and of `status`, each with its place in the definition. */
 export function listActionSteps(definition: WithActions) {
   const listSteps = (field: string, ...commands: readonly (Command | undefined)[]) =>
     commands
@@ -103,11 +123,15 @@ export function listActionSteps(definition: WithActions) {
   return [
     ...listActions(definition).flatMap((one) => listSteps(`actions.${one.name}`, one.do, one.undo)),
     ...listSteps("repair.until", findRepairCheck(definition)),
+    ...listSteps("status", findStatusRequest(definition)?.do),
   ];
 }
 
 /** The longest time for one call. It ends before the nemesis gives up on it. */
 const CALL_TIMEOUT_MS = 20_000;
+
+/** A node that is paused or hangs gives no status, and a shell waits for that. */
+export const STATUS_TIMEOUT_MS = 1000;
 
 /** Tools such as etcdctl print a long warning before the reason of a refusal. */
 const ERROR_LENGTH = 1000;
@@ -157,7 +181,7 @@ export function createActions(
   definition: WithActions,
   listNodes: () => readonly NodeSpec[],
   options: Omit<StepOptions, "signal">,
-): Pick<System, "actions" | "checkRepair"> {
+): Pick<System, "actions" | "checkRepair" | "status"> {
   const call = async (
     written: Command,
     { name, asked }: { readonly name: string; readonly asked?: string },
@@ -197,6 +221,26 @@ export function createActions(
     });
   };
 
+  const fetchStatus = async (
+    written: Command,
+    name: string,
+    signal: AbortSignal,
+  ): Promise<string> => {
+    const nodes = listNodes();
+    const node = nodes.find((one) => one.name === name)!;
+    if (typeof written === "function") {
+      const reply = await runForeignCode(ignoreLaterErrors, () => written(node, { nodes, signal }));
+      return JSON.stringify(reply ?? null);
+    }
+
+    let reply = "";
+    const onOutput = (text: string, whole = text): void => void (reply = whole);
+    const step = toStep(written);
+    const problem = await runStep(definition, step, node, { ...options, signal, onOutput });
+    if (problem !== null) throw new Error(problem);
+    return reply;
+  };
+
   const entries = listActions(definition).map((one): readonly [string, OperatorAction] => [
     one.name,
     {
@@ -207,7 +251,16 @@ export function createActions(
     },
   ]);
   const check = findRepairCheck(definition);
+  const request = findStatusRequest(definition);
+  const status = async (name: string): Promise<StatusFields> => {
+    const signal = AbortSignal.timeout(STATUS_TIMEOUT_MS);
+    const overdue = once(signal, "abort").then(() => null);
+    const reply = await Promise.race([fetchStatus(request!.do, name, signal), overdue]);
+    if (reply === null) throw new TimeoutError(`none within ${STATUS_TIMEOUT_MS / 1000} s`);
+    return readStatusReply(reply, request!.fields);
+  };
   return {
+    ...(request !== null && { status }),
     ...(entries.length > 0 && { actions: Object.fromEntries(entries) }),
     ...(check !== undefined && { checkRepair: bind(check) }),
   };

@@ -48,8 +48,8 @@ export interface StepOptions {
   readonly cwd: string;
   readonly boundary?: SharedBoundary;
   readonly signal: AbortSignal;
-  /** Gets the last lines that a command has printed, or the body of a reply. */
-  readonly onOutput?: (text: string) => void;
+  /** Gets the last lines that a command has printed and its whole standard output, or the body of a reply. */
+  readonly onOutput?: (text: string, whole?: string) => void;
   /** Whether a body or a standard output reports a failure, in spite of the status. Default: none does. */
   readonly isRefusal?: (text: string) => boolean;
   /** How a request to this node is encrypted, if it is. */
@@ -183,7 +183,7 @@ async function runCommand(
   atEnd?.cancel();
 
   const lastLines = result.all.trim().split("\n").slice(-3).join(" ");
-  onOutput?.(lastLines);
+  onOutput?.(lastLines, result.stdout);
   const ended = `${launch.command}: ${describeEnd(result)}`;
   if (result.failed) return `${ended} ${lastLines}`;
   return isRefusal?.(result.stdout) ? `${ended}, but it has printed an error: ${lastLines}` : null;

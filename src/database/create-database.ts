@@ -353,7 +353,8 @@ export async function connectClients(
     const isNew = definition.attach === undefined && test.network === "namespaces";
     const hasBareKeys = isNew && cluster.boundary !== undefined;
     const described = describeData(definition, context, { untested: [] }, []);
-    unusual = { ...described, edgeCases: [], hasBareKeys };
+    const avoidsZero = wanted.some((name) => name !== "zero");
+    unusual = { ...described, edgeCases: [], hasBareKeys, avoidsZero };
   } else if (hasEdgeCases) {
     unusual = intactEdgeCases
       ? { edgeCases: intactEdgeCases }

@@ -20,7 +20,7 @@ import { NETWORKS } from "../core/network.js";
 import { NODES_MAX, type ParseResult } from "../core/test-spec.js";
 import { type DescribeField, type Duration, describeByPath, toMilliseconds } from "../option.js";
 import { WORKLOADS } from "../workload/presets.js";
-import { actionsSchema, repairCheck } from "./actions.js";
+import { actionsSchema, repairCheck, statusRequest } from "./actions.js";
 import type { ClientWith } from "./database-client.js";
 import { leaderRequest } from "./leader-request.js";
 import { type ClientProgram, clientProgram } from "./program-client.js";
@@ -228,6 +228,11 @@ const definitionFields = {
       "expected the name of a node, a request such as { path: /status, ok: [{ /state: leader }] }, or a function",
     )
     .exactOptional(),
+  /**
+   * Asks a node about itself, such as { path: /status }, in any form of an action. The reply is JSON, or lines
+   * such as "term: 2". Reruns and the shell send it after each step. { do, fields } keeps only these fields.
+   */
+  status: statusRequest.exactOptional(),
   /** Changes the members, for the fault `remove`. A change is retried until `list` shows it. */
   membership: membership.exactOptional(),
   /**

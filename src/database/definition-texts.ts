@@ -5,7 +5,7 @@ import { isShellScript } from "../cluster/shell-line.js";
 
 /** The fields of a definition whose text is a line of shell. */
 const SHELL_FIELD =
-  /^(?:actions\/[^/]+(?:\/(?:do|undo))?|repair\/until|shell\/\w+\/run|attach\/commands\/\w+)$/;
+  /^(?:actions\/[^/]+(?:\/(?:do|undo))?|repair\/until|status(?:\/do)?|shell\/\w+\/run|attach\/commands\/\w+)$/;
 
 /** Copies a definition, and applies `change` to every string in it. */
 export function mapTexts<T>(data: T, change: (text: string, isShellLine: boolean) => string): T {

@@ -6,8 +6,10 @@ import type { Address } from "../core/endpoint.js";
 import type { Output } from "../core/fields.js";
 import { ignoreLaterErrors, runForeignCode } from "../core/foreign-code.js";
 import { replaceTexts } from "../core/secrets.js";
+import { fillTemplate } from "./database-client.js";
 import { fetchReply } from "./templates/http.js";
 import {
+  followPointer,
   isSuccess,
   matches,
   parseReply,
@@ -17,13 +19,21 @@ import {
 import type { TlsSettings } from "./tls.js";
 
 export const leaderRequest = z.strictObject({
-  /** The path of a GET request over HTTP, such as /status. */
+  /** The path of a request over HTTP, such as /status. */
   path: z.string().startsWith("/"),
+  /** Its method. Default: GET. */
+  method: z
+    .string()
+    .regex(/^[A-Z]+$/, "expected a method such as POST")
+    .exactOptional(),
+  /** Its body. Default: none. */
+  body: z.string().exactOptional(),
   /** The headers of that request. Default: none. */
   headers: requestHeaders,
   /**
    * The replies of a node that takes itself for the leader, such as [{ /state: leader }]. They may
-   * contain {name}, the name of that node. Default: every reply with the status of a success.
+   * contain {name}, {host} and {port} of that node. A value such as "{/id}" stands for that member of
+   * the same reply. Default: every reply with the status of a success.
    */
   ok: replyRules.ok,
 });
@@ -45,8 +55,20 @@ export async function askIfLeader(
   if (reply === null) return null;
   if (ok === undefined) return isSuccess(reply.status);
 
-  const patterns = replaceTexts(ok, (text) => text.replaceAll("{name}", at.name));
-  return matches(patterns, reply, "");
+  const own = { name: at.name, host: at.host, port: String(at.port) };
+  return ok.some((pattern) => {
+    const filled = replaceTexts(pattern, (text) => fillTemplate(text, own));
+    if (typeof filled !== "object") return matches([filled], reply, "");
+
+    return Object.entries(filled).every(([field, wanted]) => {
+      const [, pointer] = /^\{(\/.*)\}$/.exec(String(wanted)) ?? [];
+      if (pointer === undefined) return matches([{ [field]: wanted }], reply, "");
+
+      // A reply that has neither member does not say that its node leads.
+      const member = followPointer(reply.json, pointer, "") ?? null;
+      return member !== null && member === followPointer(reply.json, field, "");
+    });
+  });
 }
 
 /** Returns a function that finds the leader among the nodes, in the way that the definition gives. */

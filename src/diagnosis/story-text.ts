@@ -250,8 +250,15 @@ function listStepTexts(
 
     const times = firsts.filter((first) => first === i).length;
     const text = times === 1 ? event.text : event.text.replace(/\.?$/, ` (${times} times).`);
-    if (isProof(event)) texts.push(event.objection ? `${text}  <- ${event.objection}` : text, "");
-    else texts.push(`${texts.pop()} ${text}`.trim());
+    if (!isProof(event)) {
+      texts.push(`${texts.pop()} ${text}`.trim());
+      continue;
+    }
+
+    const timings = shown.flatMap(({ timing }, j) =>
+      firsts[j] === i && timing !== undefined && !middle.has(shown[j]!) ? `[${timing}]` : [],
+    );
+    texts.push(event.objection ? `${text}  <- ${event.objection}` : text, ...timings, "");
   }
   return texts.filter((text) => text !== "");
 }

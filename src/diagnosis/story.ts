@@ -10,7 +10,6 @@ import { isArray, type Json, sameJson } from "../../checker/base/json.js";
 import { countBelow, countEach } from "../../checker/base/lists.js";
 import { formatCount } from "../../checker/base/text.js";
 import { markOthers } from "../../checker/counterexample/counterexample.js";
-import { shortenFiller } from "../../checker/edge-cases.js";
 import type { Picture } from "../../checker/finding.js";
 import {
   describeAnsweringNode,
@@ -34,7 +33,6 @@ import {
 } from "../../checker/run/run-record.js";
 import { finishSentence, markKey, type Phrase, type Sentence } from "../../checker/sentence.js";
 import { readCutLinks, readTargets } from "../../nemesis/absent-nodes.js";
-import { Encoding } from "../core/encoding.js";
 import type { TestSpec } from "../core/test-spec.js";
 import { NO_FAULT } from "../core/trial.js";
 import { groupCuts } from "./cuts.js";
@@ -45,9 +43,10 @@ import {
   formatOperation,
   formatTransactionSteps,
   toShownOperation,
-  truncate,
 } from "./format.js";
 import { collectFaults, type RecordedFault } from "./spans.js";
+import { listStatusChanges, type StatusChange } from "./story-statuses.js";
+import { quote, StoredValues, TEXT_LENGTH_MAX } from "./story-values.js";
 import type { Example, Placed } from "./symptoms.js";
 
 export interface Story {
@@ -58,6 +57,8 @@ export interface Story {
   readonly isWalk: boolean;
   /** Whether the last event shows by itself what is wrong, so that no sentence has to say it. */
   readonly isSelfEvident: boolean;
+  /** What the nodes have said about themselves. Only reruns and the shell ask them. */
+  readonly statuses: readonly StatusChange[];
 }
 
 export interface StoryStep {
@@ -91,6 +92,8 @@ export interface StoryEvent {
   readonly operation?: number;
   /** Set for the answer that is wrong, such as `expected 3`. */
   readonly objection?: string;
+  /** For a request of the proof: how long it was open, and how far from a fault it was sent. */
+  readonly timing?: string;
 }
 
 /** More requests would not fit on a page. Those outside of the proof are then only counted. */
@@ -135,7 +138,7 @@ export function buildStory(shown: Shown, history: History, config: TestSpec | nu
   const starts = findStepStarts(extent, faults, [...bounds, ...lateAnswers], history);
   const findStep = (index: number): number => starts.findLastIndex((one) => one.index <= index);
 
-  const describeSent = createSentDescriber(requests, history, config);
+  const stored = new StoredValues(requests, history, config);
   const answers = requests.map((op): StoryEvent => {
     const isLater = (op.completed ?? Infinity) > to;
     const isOpen = op.type === "info" || isLater;
@@ -150,10 +153,10 @@ export function buildStory(shown: Shown, history: History, config: TestSpec | nu
     const seen: ShownOperation = isLater ? { ...op, type: "info", redirectedTo: undefined } : op;
     const sentIn = findStep(op.invoked);
     const remarks = [
-      ...describeSent(op, op.invoked === proof[0]),
+      ...stored.listRemarks(op, op.invoked === proof[0]),
       ...(sentIn === findStep(index) ? [] : [`asked in step ${sentIn + 1}`]),
     ];
-    const answer = describeAnswer(seen, shown.picture);
+    const answer = describeAnswer({ ...seen, value: stored.translate(op) }, shown.picture);
     return {
       index,
       time: isOpen ? op.start : op.end!,
@@ -162,11 +165,24 @@ export function buildStory(shown: Shown, history: History, config: TestSpec | nu
       text: remarks.length === 0 ? `${answer}.` : `${answer} (${remarks.join("; ")}).`,
       operation: op.isReadBack ? undefined : op.invoked,
       objection:
-        op.invoked === proof.at(-1) ? describeExpected(op, shown, noted, history) : undefined,
+        op.invoked === proof.at(-1)
+          ? describeExpected(op, shown, { noted, stored }, history)
+          : undefined,
     };
   });
   const notes = listNotes(history, faults).filter(({ index }) => from < index && index <= to);
-  const events = [...answers, ...notes].toSorted((a, b) => a.index - b.index);
+  const lastEvent = [...answers, ...notes].toSorted((a, b) => a.index - b.index).at(-1);
+  const endTime =
+    history.run?.find(({ index }) => index === to)?.time ??
+    Math.max(starts.at(-1)!.time, lastEvent?.time ?? 0);
+
+  // In a history without times, every event has the time 0.
+  const timed = answers.map((event, i): StoryEvent => {
+    const hasTiming = event.kind === "proof" && event.operation !== undefined && endTime > 0;
+    if (!hasTiming) return event;
+    return { ...event, timing: describeTiming(requests[i]!, { faults, to, endTime, findStep }) };
+  });
+  const events = [...timed, ...notes].toSorted((a, b) => a.index - b.index);
 
   const hasRegisters = requests.every(({ f }) => ["read", "write", "cas"].includes(f));
   const hasVersions = config?.nemesis.faults.includes("upgrade") === true;
@@ -200,10 +216,8 @@ export function buildStory(shown: Shown, history: History, config: TestSpec | nu
 
   const isExit = readRunRecord(history)?.exits.some(({ index }) => index === to) === true;
   const isSelfEvident = isExit || answers.some(({ objection }) => objection !== undefined);
-  const endTime =
-    history.run?.find(({ index }) => index === to)?.time ??
-    Math.max(steps.at(-1)!.time, events.at(-1)?.time ?? 0);
-  return { steps, endTime, isWalk, isSelfEvident };
+  const statuses = listStatusChanges(history, extent);
+  return { steps, endTime, isWalk, isSelfEvident, statuses };
 }
 
 /** The part of the history that a story covers. */
@@ -534,52 +548,38 @@ function listNotes(history: History, faults: readonly RecordedFault[]): readonly
     .map((note) => ({ ...note, kind: "note" }));
 }
 
-const TEXT_LENGTH_MAX = 70;
-const quote = (json: Json = null): string =>
-  json === null ? "nil" : truncate(shortenFiller(JSON.stringify(json)), TEXT_LENGTH_MAX);
+interface Surroundings {
+  readonly faults: readonly RecordedFault[];
+  /** The last event of the story, and its time. */
+  readonly to: number;
+  readonly endTime: number;
+  readonly findStep: (index: number) => number;
+}
 
-/**
- * All output spells keys and values as the history does. The function that this returns says what
- * the database got instead, if a request had an edge case.
- */
-function createSentDescriber(
-  requests: readonly ShownOperation[],
-  history: History,
-  config: TestSpec | null,
-): (op: ShownOperation, namesKey: boolean) => readonly string[] {
-  const { edgeCases = [], hasBareKeys } = readRunRecord(history) ?? {};
-  if (edgeCases.length === 0) return () => [];
+/** Such as `open for 1.8 s, sent 40 ms after the fault of step 2`. */
+function describeTiming(
+  { type, invoked, completed, start, end }: ShownOperation,
+  { faults, to, endTime, findStep }: Surroundings,
+): string {
+  const format = (ns: number): string => formatDuration(Math.max(0, ns) / 1e6);
+  let open = `open for ${format((end ?? endTime) - start)}`;
+  if (end === null || completed! > to) open = `still open after ${format(endTime - start)}`;
+  else if (type === "info") open = `given up after ${format(end - start)}`;
 
-  // An encoding depends on the first value of each key, which may precede the story.
-  const encoding = new Encoding(config?.database.keyPrefix, edgeCases, { hasBareKeys });
-  const plain = new Encoding(config?.database.keyPrefix, [], { hasBareKeys });
-  const keys = new Set(requests.map(({ key }) => key));
-  for (const { f, key, value } of history.operations) {
-    if (key === null || !keys.has(key)) continue;
+  const begins = faults.map(({ begin }) => begin).toSorted((a, b) => a.index - b.index);
+  const nearest = begins.findLast(({ index }) => index < invoked) ?? begins[0];
+  if (nearest === undefined) return open;
 
-    const [first] = [value].flat().filter((one) => typeof one === "number");
-    if (f === "read" || first === undefined) continue;
-    encoding.encodeValue(key, first);
-    keys.delete(key);
-  }
-
-  return ({ f, key, value }, namesKey) => {
-    if (key === null) return [];
-
-    const written = f === "cas" && isArray(value) ? value[1]! : value;
-    const sentKey = encoding.encodeKey(key);
-    const sentValue = f === "write" || f === "cas" ? encoding.encodeValue(key, written) : written;
-    if (sentValue !== written) return [`sent as ${quote(sentValue)}`];
-    if (!namesKey || sentKey === plain.encodeKey(key)) return [];
-    return [`the key is sent as ${quote(sentKey)}`];
-  };
+  const side = nearest.index < invoked ? "after" : "before";
+  const distance = format(Math.abs(start - nearest.time));
+  return `${open}, sent ${distance} ${side} the fault of step ${findStep(nearest.index) + 1}`;
 }
 
 /** What a request should have got instead, if it has missed a write. */
 function describeExpected(
   op: ShownOperation,
   { miss, lost: missed = miss?.write }: Placed,
-  noted: readonly ShownOperation[],
+  { noted, stored }: { readonly noted: readonly ShownOperation[]; readonly stored: StoredValues },
   { operations }: History,
 ): string | undefined {
   if (missed === undefined) return undefined;
@@ -600,7 +600,8 @@ function describeExpected(
       other.invoked < op.completed! &&
       (other.type === "info" || endOf(other) > lost.invoked),
   );
-  return `expected ${quote(valueWritten(lost))}${hasRival ? " or newer" : ""}`;
+  const value = stored.translate({ f: "write", key: lost.key, value: valueWritten(lost) ?? null });
+  return `expected ${quote(value)}${hasRival ? " or newer" : ""}`;
 }
 
 /** Says what a node made of a request. */

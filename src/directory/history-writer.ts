@@ -25,7 +25,7 @@ const FLUSH_MS = 20;
 const RETRY_MS = 1000;
 
 /** The facts that only measure something, and so do not begin a new epoch. */
-const MEASUREMENTS = ["unsent", "late", "away", "keys", "last-keys", "back"];
+const MEASUREMENTS = ["unsent", "late", "away", "keys", "last-keys", "back", "status"];
 
 export interface EventCounts {
   ok: number;

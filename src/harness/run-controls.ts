@@ -12,6 +12,7 @@ export interface RunControls
     | "attend"
     | "failFast"
     | "sought"
+    | "statusWaitMs"
     | "known"
     | "measured"
     | "skipsBaseline"

@@ -1,6 +1,7 @@
 /** Renders the report on one defect in Markdown, for readers who have neither the run nor kvtest. */
 
 import { formatCount } from "../../checker/base/text.js";
+import { sentenceText } from "../../checker/sentence.js";
 import { nameCommit } from "../core/commit.js";
 import { INSTEAD_OF_ZERO } from "../core/encoding.js";
 import type { NodeStart } from "../core/test-cluster.js";
@@ -73,6 +74,7 @@ export function renderBugReport(report: BugReport): string {
           fence(picture.replicas.map(({ node, value }) => `${node}: ${value}`)),
         )
       : []),
+    ...section("What the nodes said about themselves", ...listStatuses(defect)),
     ...section("What the nodes logged", ...listLogLines(report)),
     ...section("A script that shows it", script),
   ];
@@ -117,17 +119,41 @@ function listRequests({ defect, requests, trace }: BugReport): readonly string[]
 
   const quote = (mark: string, text: string): readonly string[] =>
     text.split("\n").map((line) => `${mark} ${line}`.trimEnd());
-  const lines = exchanges.flatMap(({ node, request, reply, isCut }, i) => [
+  const events = (defect.story?.steps ?? []).flatMap((step) => step.events);
+  const describeTiming = (operation: number): string => {
+    const timing = events.find((event) => event.operation === operation)?.timing;
+    return timing === undefined ? "" : `, ${timing}`;
+  };
+  const lines = exchanges.flatMap(({ operation, node, request, reply, isCut }, i) => [
     ...(i === 0 ? [] : [""]),
-    `# to ${node}${isCut ? " (a long text is shortened)" : ""}`,
+    `# to ${node}${describeTiming(operation)}${isCut ? " (a long text is shortened)" : ""}`,
     ...quote(">", request),
     ...quote("<", reply),
   ]);
   const zero = lines.some((line) => line.includes(String(INSTEAD_OF_ZERO)))
-    ? ` The value 0 of the steps was sent as ${INSTEAD_OF_ZERO}, because some stores take 0 for no value.`
+    ? ` The value 0 of the history was sent as ${INSTEAD_OF_ZERO}, because some stores take 0 for no value.`
     : "";
   return [
     `In the order of their replies. \`>\` marks what was sent, and \`<\` what came back.${zero}`,
+    fence(lines),
+  ];
+}
+
+function listStatuses({ story }: ShownViolation): readonly string[] {
+  if (!story || story.statuses.length === 0) return [];
+
+  const rows = [
+    ...story.steps.map(({ time, faults }, i) => ({
+      time,
+      text: `step ${i + 1}: ${sentenceText(faults)}`,
+    })),
+    ...story.statuses.map(({ time, node, text }) => ({ time, text: `  ${node}  ${text}` })),
+  ];
+  const lines = rows
+    .toSorted((a, b) => a.time - b.time)
+    .map(({ time, text }) => `${formatTime(time, 3)}  ${text}`);
+  return [
+    "Each node was asked for its status after each step. A line has what changed.",
     fence(lines),
   ];
 }

@@ -14,13 +14,16 @@ export function renderStorySteps(steps: readonly StoryStep[]): Html {
     const lines = events
       .filter(({ kind }) => kind === "proof" || kind === "note")
       .map(
-        ({ kind, text, objection }) =>
-          html`<p class="is-${kind}">${text}${objection === undefined ? null : html` <span class="invalid">← ${objection}</span>`}</p>`,
+        ({ kind, text, objection, timing }) =>
+          html`<p class="is-${kind}">${text}${objection === undefined ? null : html` <span class="invalid">← ${objection}</span>`}${renderTiming(timing)}</p>`,
       );
     return html`<li>${renderSentence(faults)} ${summary}${lines}</li>`;
   });
   return html`<h2>How it happened</h2><ol class="story-steps">${items}</ol>`;
 }
+
+const renderTiming = (timing: string | undefined): Content =>
+  timing === undefined ? null : html` <span class="timing">${timing}</span>`;
 
 interface Row {
   readonly time: number;
@@ -35,13 +38,19 @@ interface Row {
 export function renderStoryLanes(payload: Payload, chosen: number): Html {
   const { nodes, lanes, violations, traces, messages } = payload;
   const trace = traces[chosen];
-  const { steps } = violations[chosen]!.story!;
+  const { steps, statuses } = violations[chosen]!.story!;
   const rows: readonly Row[] = [
     ...steps.flatMap(({ time, faults, events, omitted }, i) => [
       { time, kind: "step", content: html`<b>${i + 1}.</b> ${renderSentence(faults)}` },
       ...(omitted > 0 ? [{ time, kind: "note", content: describeOmitted(omitted) }] : []),
       ...events.map((event) => ({ ...event, content: renderEvent(event) })),
     ]),
+    ...statuses.map(({ time, node, text }) => ({
+      time,
+      node,
+      kind: "status",
+      content: html`<code><b>status</b> ${text}</code>`,
+    })),
     ...messages[chosen]!.filter(({ from, to }) => nodes.includes(from) && nodes.includes(to)).map(
       ({ sent, from, to, label, delivery }) => ({
         time: sent,
@@ -69,7 +78,7 @@ export function renderStoryLanes(payload: Payload, chosen: number): Html {
   const folded = rows.filter(({ kind }) => kind === "other").length;
   const omitted = trace?.omitted ? ` (${formatCount(trace.omitted, "more line")} in logs/)` : "";
   return html`<div class="story"><h3>The walk, node by node</h3>
-<p class="note">Time runs downwards. A column is shaded while its node is down, paused or has links cut.${trace ? " A log line has the time at which kvtest saw it." : ""}</p>
+<p class="note">Time runs downwards. A column is shaded while its node is down, paused or has links cut.${trace ? " A log line has the time at which kvtest saw it." : ""}${statuses.length > 0 ? " A status has the fields that have changed since the node was last asked." : ""}</p>
 ${folded === 0 ? null : html`<label><input type="checkbox"> Show ${formatCount(folded, "other line")}, such as reads and failed requests${omitted}</label>`}
 <div tabindex="0" role="region" aria-label="Steps, requests and logs"><table>
 <thead><tr>${["time", ...nodes].map((name) => html`<th scope="col">${name}</th>`)}</tr></thead>
@@ -79,10 +88,10 @@ ${folded === 0 ? null : html`<label><input type="checkbox"> Show ${formatCount(f
 const describeOmitted = (requests: number): string =>
   `This step has ${formatCount(requests, "more request")}: see history.jsonl.`;
 
-const renderEvent = ({ operation, text }: StoryEvent): Content =>
+const renderEvent = ({ operation, text, timing }: StoryEvent): Content =>
   operation === undefined
     ? text
-    : html`<button type="button" data-operation="${operation}">${text}</button>`;
+    : html`<button type="button" data-operation="${operation}">${text}</button>${renderTiming(timing)}`;
 
 /** A trace with at most this many lines is shown whole from the first fault on. */
 const UNFOLDED_MAX = 80;

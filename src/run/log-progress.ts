@@ -61,6 +61,7 @@ const MESSAGES: { readonly [F in keyof RunEventValues]: string | null } = {
   restarted: "restarted the nodes that did not recover",
   "read-back": null,
   leader: "the known leader changed",
+  status: null,
   late: "a timer of kvtest was late",
   unwritable: "files cannot be written",
   "read-only": "a folder is read-only",

@@ -27,6 +27,7 @@ import type { RunInput } from "./run-context.js";
 import type { RunOptions } from "./run-options.js";
 import { runTrials } from "./run-trials.js";
 import { SearchSource } from "./search-source.js";
+import { BRIEF_WAIT_MS } from "./status-watch.js";
 import { checkDisk } from "./watches.js";
 
 export interface Runnable extends ResolvedTest, Pick<RunInput, "plan" | "makeRoom"> {
@@ -140,6 +141,8 @@ class Recording {
   async runTrials(): Promise<void> {
     const { dir, cluster, clients, activity } = this.#started;
     const { observer, signal, measured, mayLackEffects, progressMs = PROGRESS_MS } = this.#options;
+    const { sought, attend, statusWaitMs } = this.#options;
+    const isExamined = (sought ?? attend) !== undefined;
     const { pickTrial } = this.#runnable;
     const history = this.#history;
 
@@ -161,6 +164,7 @@ class Recording {
       checks: this.#checks,
       earlier: measured,
       mayLackEffects,
+      statusWaitMs: statusWaitMs ?? (isExamined ? BRIEF_WAIT_MS : undefined),
       skipsBaseline: this.#options.skipsBaseline,
       openSource: (run) => (pickTrial ? new SearchSource(run, pickTrial) : new PlanSource(run)),
       onTrials: (trials) => this.#saveTrials(trials),

@@ -41,6 +41,8 @@ export interface RunInput extends Omit<ResolvedTest, "loaded">, StartedDatabase 
   readonly mayLackEffects?: boolean;
   /** As in `RunOptions`. */
   readonly skipsBaseline?: boolean;
+  /** As in `RunOptions`. Default: the nodes are not asked. */
+  readonly statusWaitMs?: number;
   /** Present if a person attends the run. */
   readonly hold?: RunHold;
   readonly journal: UndoJournal;

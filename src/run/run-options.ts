@@ -33,6 +33,11 @@ export interface RunOptions {
   readonly failFast?: boolean;
   /** The run ends as soon as this defect has shown. It reads back only if a write may be lost. */
   readonly sought?: Sought;
+  /**
+   * After each step, the nodes are asked for their status, and the next step waits so long for it.
+   * Default: very briefly in a rerun and with `attend`. Other runs do not ask.
+   */
+  readonly statusWaitMs?: number;
   /** The defects that its suite accepts. They do not end the run early, but a known hang or divergence gets a shorter wait. */
   readonly known?: readonly KnownDefect[];
   /** What earlier clusters of the same database have shown. Default: nothing. */

@@ -37,6 +37,7 @@ import type { RequestKind } from "../workload/generator.js";
 import { awaitChangedNodes, awaitEarlierRepairs, needsQuiet } from "./changed-nodes.js";
 import { listFillerKeys } from "./filler-keys.js";
 import { findFixedLeader, findLeader, noteLeader } from "./find-leader.js";
+import { describeStep } from "./hold/steps.js";
 import { interpret } from "./interpreter.js";
 import type { RequestOptions } from "./pacer.js";
 import { probeKeys, probeLastKeys, recordBlockedKeys } from "./probe-keys.js";
@@ -44,6 +45,7 @@ import { awaitRecovery } from "./recovery.js";
 import type { Run } from "./run-context.js";
 import { drawsRequests, SentRequests } from "./sent-requests.js";
 import { ANY_WRITE, awaitServed, listLostWriting, type ServiceWait } from "./serving.js";
+import { StatusWatch } from "./status-watch.js";
 import { timeService } from "./time-service.js";
 import { TrialFaults } from "./trial-faults.js";
 import type { TrialOutcome } from "./trial-source.js";
@@ -149,6 +151,7 @@ class ActionInterpreter {
   readonly #trial: Trial;
   readonly #faults: TrialFaults;
   readonly #clients: ReturnType<typeof startClients>;
+  readonly #statuses: StatusWatch | null;
   readonly #untested: Remark[] = [];
   /** The answers to the requests of `send`. */
   readonly #answers: Promise<unknown>[] = [];
@@ -195,6 +198,7 @@ class ActionInterpreter {
     this.#trial = trial;
     this.#names = names;
     this.#faults = new TrialFaults(this.#run, (name) => this.#comesAgain(name));
+    this.#statuses = StatusWatch.open(run);
     this.#dueMs = run.time.nowMs();
 
     tracker.onWrite = ({ index, time }, node) => {
@@ -222,6 +226,7 @@ class ActionInterpreter {
       let actions;
       try {
         actions = await this.#performAll();
+        if (this.#statuses) await this.#statuses.askBriefly();
         if (hold) await hold.beforeInstruction(this.#trial, this.#trial.actions.length);
       } finally {
         this.#competition.abort();
@@ -245,7 +250,7 @@ class ActionInterpreter {
       const writeOnce = (node: string) => this.#request("write", node, { isPatient: false });
       const write = isQuiet ? writeOnce : undefined;
       const isComplete = !signal.aborted && !endTrials.aborted && !this.#clients.ended.aborted;
-      return {
+      const outcome: TrialOutcome = {
         actions,
         untested: this.#untested,
         isCut: this.#overdue.signal.aborted,
@@ -257,11 +262,14 @@ class ActionInterpreter {
           (await awaitRecovery(this.#whole, { clientsEnded: this.#clients.ended, write })) &&
           isComplete,
       };
+      if (this.#statuses) await this.#statuses.ask();
+      return outcome;
     } catch (error) {
       await this.#faults.revert("all");
       throw error;
     } finally {
       cancelLimit?.();
+      this.#statuses?.close();
       this.#whole.pacer.endPatience();
       await this.#clients.stop();
     }
@@ -277,6 +285,8 @@ class ActionInterpreter {
 
     for (const [i, instruction] of actions.entries()) {
       this.#position = i;
+      if (this.#statuses && describeStep(this.#trial, i) !== null)
+        await this.#statuses.askBriefly();
       if (hold) await hold.beforeInstruction(this.#trial, i);
       if (this.#overdue.signal.aborted) return actions.slice(0, i);
       // Where keys have stayed blocked, the loss of further nodes would measure nothing.

@@ -59,7 +59,7 @@ const SHELL_COMMANDS: { readonly [word: string]: CommandDefinition } = {
   },
   nodes: {
     form: "nodes",
-    does: "show the address, processes, log and data of each node, and the faults",
+    does: "show the address, status, processes, log and data of each node, and the faults",
     parse: withoutArguments("nodes"),
   },
   at: { form: "at n2", does: "connect to another node", parse: withNode("at") },

@@ -109,8 +109,11 @@ export class HeldRun implements ShellCluster {
 }
 
 /** The nodes of a cluster, and its faults. */
-export async function describeCluster(cluster: Pick<ShellCluster, "ask">): Promise<HeldState> {
-  const answer = await cluster.ask({ do: "describe" });
+export async function describeCluster(
+  cluster: Pick<ShellCluster, "ask">,
+  { asksStatus = false }: { readonly asksStatus?: boolean } = {},
+): Promise<HeldState> {
+  const answer = await cluster.ask({ do: "describe", asksStatus });
   if (answer.kind === "state") return answer.state;
   throw new Error(answer.kind === "refused" ? answer.why : `unexpected answer: ${answer.kind}`);
 }

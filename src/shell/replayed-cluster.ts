@@ -5,6 +5,7 @@ import { removeTree } from "../cluster/remove-tree.js";
 import type { ClusterOrder, HoldAnswer, HoldStop } from "../core/hold.js";
 import type { RunObserver } from "../core/observer.js";
 import { capitalize } from "../diagnosis/format.js";
+import { StatusChanges } from "../diagnosis/story-statuses.js";
 import type { StoryWord } from "./commands.js";
 import { describeCluster, HeldRun, type ShellCluster } from "./held-run.js";
 import type { Replay } from "./replay.js";
@@ -30,6 +31,7 @@ export class ReplayedCluster implements ShellCluster {
   #attempts = 0;
   /** Whether the user has done something to this cluster that the checks of the story do not know. */
   #isChanged = false;
+  #statuses = new StatusChanges();
 
   constructor(replay: Replay, options: ReplayOptions) {
     this.#replay = replay;
@@ -51,6 +53,7 @@ export class ReplayedCluster implements ShellCluster {
 
     const { resolved, controls } = this.#replay.buildTest(this.#attempts++);
     this.#isChanged = false;
+    this.#statuses = new StatusChanges();
     const { warning } = observer;
     this.#run = new HeldRun(resolved, { ...controls, out, signal, observer: { warning } });
     this.#stop = await this.#run.started;
@@ -75,7 +78,10 @@ export class ReplayedCluster implements ShellCluster {
     if (word === "continue") return this.#continue();
 
     await this.start();
-    return [...formatState(await describeCluster(this)), "the story has not begun"];
+    return [
+      ...formatState(await describeCluster(this, { asksStatus: true })),
+      "the story has not begun",
+    ];
   }
 
   async #step(): Promise<Lines> {
@@ -88,7 +94,12 @@ export class ReplayedCluster implements ShellCluster {
 
     const next =
       stop.at === "step" ? `next: ${stop.next}` : "the story is over, and the defect has not shown";
-    return [...done, ...formatFaults((await describeCluster(this)).faults), next];
+    const { faults, statuses = [] } = await describeCluster(this, { asksStatus: true });
+    const changes = statuses.flatMap((status) => {
+      const text = this.#statuses.describe(status);
+      return text === null ? [] : `status of ${status.node}: ${text}`;
+    });
+    return [...done, ...changes, ...formatFaults(faults), next];
   }
 
   async #continue(): Promise<Lines> {
@@ -126,7 +137,7 @@ export class ReplayedCluster implements ShellCluster {
       "",
       ...stop.story.map((line) => line && `  ${line}`),
       ...(this.#isChanged ? [doubt] : []),
-      ...formatState(await describeCluster(this)),
+      ...formatState(await describeCluster(this, { asksStatus: true })),
     ];
   }
 }

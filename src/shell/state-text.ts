@@ -3,6 +3,7 @@
 import { isObject, type Json } from "../../checker/base/json.js";
 import { formatCount, formatTable } from "../../checker/base/text.js";
 import { isMismatchError } from "../../checker/history/outcome.js";
+import type { NodeStatus } from "../../checker/run/run-record.js";
 import type {
   HeldFault,
   HeldState,
@@ -13,6 +14,7 @@ import type {
 } from "../core/hold.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import type { NodeDescription } from "../core/test-cluster.js";
+import { StatusChanges } from "../diagnosis/story-statuses.js";
 
 interface StoredValue {
   readonly value: Json;
@@ -25,14 +27,20 @@ export type StoredValues = { readonly [key: string]: readonly StoredValue[] };
 
 const STATES = { running: "up", stopped: "paused", gone: "down" } as const;
 
-export const formatState = ({ nodes, faults }: HeldState): readonly string[] => [
-  ...nodes.flatMap(formatNode),
+export const formatState = ({ nodes, faults, statuses }: HeldState): readonly string[] => [
+  ...nodes.flatMap((node) =>
+    formatNode(
+      node,
+      statuses?.find((one) => one.node === node.name),
+    ),
+  ),
   ...formatFaults(faults),
 ];
 
-function formatNode(node: NodeDescription): readonly string[] {
+function formatNode(node: NodeDescription, status: NodeStatus | undefined): readonly string[] {
   const { name, address, state, processes = [], log, data, enter = [] } = node;
   const fields = {
+    status: status && new StatusChanges().describe(status),
     process: processes.map((one) => `${one.pid} (${one.name})`).join(", "),
     log,
     data,

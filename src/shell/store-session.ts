@@ -92,7 +92,7 @@ export class StoreSession {
         await sleep(command.ms, null, { signal: this.#options.signal }).catch(() => null);
         return [];
       case "nodes":
-        return formatState(await describeCluster(this.#cluster));
+        return formatState(await describeCluster(this.#cluster, { asksStatus: true }));
       case "log":
         return readLog(await this.#findNode(command.node), command.lines);
       case "exec": {

@@ -102,6 +102,7 @@ export const etcd = defineKnownDatabase("etcd", {
       set: { "snapshot-count": [100, 100, 10, 100_000], "election-timeout": [200, 200, 200, 1000] },
     },
     leader: async (nodes) => (await findLeader(nodes))?.name ?? null,
+    status: readStatus,
     membership: {
       list: async (nodes) => {
         const hosts = (await listMembers(nodes)).map(
@@ -208,11 +209,21 @@ async function readLeadingTerm({ host, port }: NamedAddress): Promise<number> {
   return leader !== undefined && leader === header?.member_id ? Number(raftTerm) : -1;
 }
 
+async function readStatus(
+  { host, port }: NamedAddress,
+  { signal }: { readonly signal: AbortSignal },
+): Promise<object> {
+  const reply = await postJson(`http://${host}:${port}/v3/maintenance/status`, {}, signal);
+  const { leader, header, raftTerm, raftIndex } = reply as Status;
+  return { leads: leader === header.member_id, raftTerm, raftIndex, revision: header.revision };
+}
+
 interface Status {
   readonly leader: string;
   readonly header: { readonly member_id: string; readonly revision: string };
   readonly dbSize: string;
   readonly raftTerm: string;
+  readonly raftIndex: string;
 }
 
 /** A key as the gateway returns it. Keys and values are in base64, and numbers are strings. */

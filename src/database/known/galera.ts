@@ -87,6 +87,18 @@ export const galera = defineKnownDatabase("galera", {
     ready: async (at) => (await readStatus(at, "wsrep_local_state_comment")) === "Synced",
     readyWithin: "90s",
     formed: isWhole,
+    status: {
+      do: async (at) => {
+        const rows = await queryOnce(at, "show global status like 'wsrep%'");
+        return Object.fromEntries(rows.map((row) => [String(row["Variable_name"]), row["Value"]]));
+      },
+      fields: [
+        "wsrep_cluster_status",
+        "wsrep_cluster_size",
+        "wsrep_local_state_comment",
+        "wsrep_last_committed",
+      ],
+    },
     ...replaceReplica(FOUNDER, isWhole),
     cleanUp: async (node, prefix) => removeRows(await openMysqlSession(node), prefix),
     prepare: async ([node]) => void (await queryOnce(node!, CREATE_TABLE)),

@@ -96,6 +96,10 @@ export const mongodb = defineKnownDatabase("mongodb", {
       readyWithin: "90s",
       formed: (nodes) => formReplicaSet(nodes, Number(electionTimeoutMillis)),
       leader: async (nodes) => (await findPrimary(nodes))?.name ?? null,
+      status: {
+        do: async (at) => (await readRole(at)) ?? Promise.reject(new Error("isMaster has failed")),
+        fields: ["ismaster", "secondary", "primary", "electionId", "lastWrite/opTime"],
+      },
       prepare: createCollection,
       cleanUp: removeEntries,
       actions: {

@@ -79,6 +79,10 @@ export const mysql = defineKnownDatabase("mysql", {
       ready: async (at) => (await queryOnce(at, "select 1")).length === 1,
       readyWithin: "120s",
       leader: PRIMARY,
+      status: async (at) =>
+        (
+          await queryOnce(at, "select @@read_only as read_only, @@gtid_executed as gtid_executed")
+        )[0],
       ...(reads === "any" ? { writeNodes: [PRIMARY] } : { clientNodes: [PRIMARY] }),
       formed: isReplicating,
       ...replaceReplica(PRIMARY, isReplicating),

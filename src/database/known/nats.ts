@@ -74,6 +74,12 @@ export const nats = defineKnownDatabase("nats", {
       nodes.length === 1
         ? nodes[0]!.name
         : ((await withConnection(nodes, readStreamState)).leader ?? null),
+    // The leader of the bucket answers, through the node that is asked.
+    status: async (node) => {
+      const { leader, replicas = [] } = await withConnection([node], readStreamState);
+      const current = replicas.filter((replica) => replica.current).map(({ name }) => name);
+      return { leader: leader ?? null, current: current.sort().join() };
+    },
     cleanUp: (node, prefix) =>
       withConnection([node], (connection) => removeKeys(connection, prefix)),
     actions: {

@@ -56,6 +56,11 @@ export const patroni = defineKnownDatabase("patroni", {
     ready: (at) => isHealthy(at, "readiness"),
     readyWithin: "90s",
     leader: findPrimary,
+    status: {
+      do: async ({ host }, { signal }) =>
+        (await fetch(`http://${host}:${API_PORT}/patroni`, { signal })).json(),
+      fields: ["role", "state", "timeline", "xlog/location", "xlog/replayed_location"],
+    },
     formed: async (nodes) => {
       if ((await findPrimary(nodes)) === null) return false;
       const areReady = await Promise.all(nodes.map((node) => isHealthy(node, "readiness")));

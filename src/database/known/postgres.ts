@@ -113,6 +113,7 @@ export const postgres = defineKnownDatabase("postgres", {
       },
       readyWithin: "60s",
       leader: PRIMARY,
+      status: (at) => readStatus(at, open),
       ...(reads === "any" ? {} : { clientNodes: [PRIMARY] }),
       formed: (nodes) => isReplicating(nodes, open),
       cleanUp: async (node, prefix) => removeRows(await open(node), prefix),
@@ -207,6 +208,20 @@ async function isReplicating(nodes: readonly NamedAddress[], open: OpenSession):
       "select count(*)::int as replicas from pg_stat_replication where state = 'streaming'",
     );
     return rows[0]?.["replicas"] === nodes.length - 1;
+  } finally {
+    session.close();
+  }
+}
+
+/** The role of a server, and how much of the log it has written or replayed. */
+async function readStatus(at: Address, open: OpenSession): Promise<unknown> {
+  const session = await open(at);
+  try {
+    const { rows } = await session.query(
+      `select pg_is_in_recovery() as in_recovery,
+        (case when pg_is_in_recovery() then pg_last_wal_replay_lsn() else pg_current_wal_lsn() end)::text as lsn`,
+    );
+    return rows[0];
   } finally {
     session.close();
   }

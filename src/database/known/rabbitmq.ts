@@ -84,6 +84,11 @@ export const rabbitmq = defineKnownDatabase("rabbitmq", {
       }
     },
     leader: findQueueLeader,
+    status: async ({ host }) => {
+      const [queue] = await listOwnQueues(host);
+      const running = (await listRunningNodes(host)).length;
+      return { leader: queue?.leader ?? queue?.node ?? null, running };
+    },
     actions: {
       // A node in maintenance hands the lead of its queues to the others.
       drain: {

@@ -62,6 +62,10 @@ const defineServer =
       start: (node) => startServer({ ...node, password: password.forServer() }, settings, name),
       ready: async (at) => (await ask(at, "PING")) === "PONG",
       leader: hasSentinel ? (nodes) => findSentinelLeader(nodes, ask) : "n1",
+      status: {
+        do: (at) => ask(at, "INFO", "replication"),
+        fields: ["role", "master_host", "master_link_status", "master_repl_offset"],
+      },
       ...(settings.reads === "primary" ? { clientNodes: hasSentinel ? "leader" : ["n1"] } : {}),
       formed: (nodes) => isReplicating(nodes, hasSentinel, ask),
       ...operators,

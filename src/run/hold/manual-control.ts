@@ -4,6 +4,7 @@
  */
 
 import { errorMessage } from "../../../checker/base/text.js";
+import type { NodeStatus } from "../../../checker/run/run-record.js";
 import { readTargets } from "../../../nemesis/absent-nodes.js";
 import { type Fault, nameFault } from "../../../nemesis/fault.js";
 import {
@@ -18,6 +19,7 @@ import type { ClusterOrder, HeldFault, HoldAnswer, HoldRequest } from "../../cor
 import { hideSecrets } from "../../core/secrets.js";
 import { describeRecordedFault } from "../../diagnosis/fault-text.js";
 import type { EndableFaults, Run } from "../run-context.js";
+import { askStatus } from "../status-watch.js";
 import { findStartLimit } from "../wait-for.js";
 
 interface OwnFault {
@@ -73,7 +75,8 @@ export class ManualControl {
       switch (order.do) {
         case "describe": {
           const nodes = (await this.#run.cluster.describeNodes?.()) ?? this.#describeUnseen();
-          return { kind: "state", state: { nodes, faults: this.listFaults() } };
+          const statuses = order.asksStatus ? await this.#askStatuses() : undefined;
+          return { kind: "state", state: { nodes, faults: this.listFaults(), statuses } };
         }
         case "request":
           return await this.#request(order);
@@ -109,6 +112,11 @@ export class ManualControl {
     if (phase === "end") return void this.#faults.delete(id);
     const description = describeRecordedFault(f, value);
     this.#faults.set(id, { id, kind: f, nodes: readTargets(value), description });
+  }
+
+  async #askStatuses(): Promise<readonly NodeStatus[] | undefined> {
+    const { system, test } = this.#run;
+    return system.status && Promise.all(test.nodes.map((node) => askStatus(system, node)));
   }
 
   /** Of a cluster that kvtest has not started, only the addresses are known. */

@@ -80,6 +80,8 @@ const COMMENTS: { readonly [field in keyof DatabaseDefinition]?: string } = {
     "Such as linearizable, sequential or causal. null: only that replicas agree and lose no write.",
   failover:
     "How soon the other nodes take over from a lost one, or never. Without it, runs measure it.",
+  status: "Reruns and the shell ask each node after each step, and show what has changed.",
+  leader: "The reply by which a node says that it leads. Faults aim at that node.",
   actions: "What operators do. Each runs before, during and after outages.",
   previous: "Some clusters begin with this version, and are upgraded node by node.",
   withoutFaults: "Faults that it need not survive. kill-all: a majority of the nodes stays up.",

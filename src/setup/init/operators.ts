@@ -7,7 +7,7 @@ import { markAddresses } from "./commands.js";
 import { parseCurl } from "./curl-line.js";
 import { parseCommand } from "./draft.js";
 
-type Flag = "transfer" | "remove" | "add" | "snapshot" | "previous";
+type Flag = "status" | "transfer" | "remove" | "add" | "snapshot" | "previous";
 
 export type OperatorAnswers = { readonly [flag in Flag]?: string };
 
@@ -71,7 +71,16 @@ function readImage(answer: string): { readonly image: string } {
  * Any other goes to the node that it is about.
  */
 const goesToAny = (flag: Flag, text: string): boolean =>
-  flag === "transfer" || flag === "add" || OF_SUBJECT.test(text);
+  flag !== "status" && (flag === "transfer" || flag === "add" || OF_SUBJECT.test(text));
+
+/**
+ * The field `status` of a definition.
+ * @throws UsageError if the answer is invalid
+ */
+export const readStatusRequest = ({
+  status,
+}: OperatorAnswers): Pick<DatabaseDefinition, "status"> =>
+  status === undefined ? {} : { status: readStep("status", status) };
 
 function readStep(flag: Flag, pasted: string) {
   const line = pasted.replace(/^\s*\$ /, "").trim();
@@ -88,7 +97,7 @@ function readStep(flag: Flag, pasted: string) {
   ) {
     const { method, path, headers, body } = parseCurl(flag, line);
     return {
-      ...(method !== "POST" && { method }),
+      ...(method !== (flag === "status" ? "GET" : "POST") && { method }),
       path,
       ...(Object.keys(headers).length > 0 && { headers }),
       ...(body !== "" && { body }),
