@@ -24,6 +24,13 @@ export function findPage(
   return dir !== null && existsSync(join(dir, name)) ? linkTo(from, join(dir, name)) : null;
 }
 
+/** The address at which the report of a run shows the proof of this defect. Null if it has no report. */
+export function findProof(dir: string | null, from: string, defect?: string): string | null {
+  const page = findPage(dir, from);
+  if (page === null || defect === undefined) return page;
+  return `${page}#defect=${encodeURIComponent(defect)}`;
+}
+
 const resolveLinks = (path: string): string => (existsSync(path) ? realpathSync(path) : path);
 
 /** The folder in the directory of all runs that has this result. For a cluster, it is that of its search. */

@@ -18,7 +18,7 @@ import { explainScore, type Score } from "../diagnosis/scorecard.js";
 import { listSections, type Section } from "../diagnosis/sections.js";
 import { listParagraphs } from "../diagnosis/story-text.js";
 import { nameBugReport } from "../directory/files.js";
-import { findPage } from "../directory/page-links.js";
+import { findPage, findProof } from "../directory/page-links.js";
 import { hasOnlyKnown, isKnown } from "../record/known.js";
 import { renderAssertions } from "../report/assertions-section.js";
 import { type Content, type Html, html } from "../report/chart/html.js";
@@ -147,14 +147,14 @@ function renderDefect(defect: ShownDefect, place: number, test: ShownTest): Html
 <header>${test.renderHeading(heading)}<span class="note">${tally}</span></header>
 <div class="lines" tabindex="0" role="group" aria-label="Story">${paragraphs.map((paragraph) => html`<div>${paragraph}</div>`)}</div>
 <div>${measured.map((sentence) => html`<p>${sentence}</p>`)}
-${renderReportLink(dir, test.pageDir)}
+${renderLink(findProof(dir, test.pageDir, defect.name))}
 <p class="note">To reproduce it, or to confirm a fix:</p><pre tabindex="0">${command}</pre>
 ${renderNextSteps({ shell, bugReport: findPage(dir, test.pageDir, nameBugReport(defect.name)) ?? undefined })}</div>
 </article>`;
 }
 
 function renderKnown(known: KnownResult, { pageDir }: ShownTest): Html {
-  const href = findPage(known.dir, pageDir);
+  const href = findProof(known.dir, pageDir, known.defect);
   return html`<p class="remark">Known: ${describeKnown(known)}. ${href && html`<a href="${href}">Open a report</a>`}</p>`;
 }
 
@@ -219,15 +219,14 @@ function markLane({ cluster }: Lane, { id, result, pageDir }: ShownTest): LaneMa
   return {
     text: cluster.status === "invalid" ? failure : "?",
     isNew: cluster.status === "invalid" && !isAccepted,
-    href: findPage(dir, pageDir) ?? (places.length === 0 ? `#${id}` : `#${id}-${places[0]}`),
+    href:
+      findProof(dir, pageDir, defects[places[0] ?? -1]?.name) ??
+      (places.length === 0 ? `#${id}` : `#${id}-${places[0]}`),
   };
 }
 
-export function renderReportLink(
-  dir: string | null,
-  pageDir: string,
-  label = "Open the report",
-): Content {
-  const href = findPage(dir, pageDir);
-  return href === null ? null : html`<p><a href="${href}">${label}</a></p>`;
-}
+export const renderReportLink = (dir: string | null, pageDir: string, label?: string): Content =>
+  renderLink(findPage(dir, pageDir), label);
+
+const renderLink = (href: string | null, label = "Open the report"): Content =>
+  href === null ? null : html`<p><a href="${href}">${label}</a></p>`;

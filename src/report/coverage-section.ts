@@ -34,8 +34,14 @@ export async function renderCoverageOfRuns(
   if (reached === null) return html`<div class="columns">${ofGaps}</div>`;
 
   const { faults = [], takeoversMs = [], restartsMs = [], situations } = reached;
-  const takeovers = await renderTimes(`${id}-takeovers`, "failover", takeoversMs);
-  const restarts = await renderTimes(`${id}-restarts`, "restart", restartsMs);
+  const takeovers =
+    takeoversMs.length === 0
+      ? html`<p>No failover was timed: ${renderProse(explainNoFailover(reached))}.</p>`
+      : await renderTimes(`${id}-takeovers`, "failover", takeoversMs);
+  const restarts =
+    restartsMs.length === 0
+      ? html`<p>No restart was timed: ${explainNoRestart(reached)}.</p>`
+      : await renderTimes(`${id}-restarts`, "restart", restartsMs);
   return html`<div class="columns three">
 ${renderPart("Faults", [renderNote("How often each kind took effect."), renderCounts(faults)])}
 ${renderPart("Failovers", [renderNote("From the loss of a node until every key was served."), takeovers])}
@@ -46,6 +52,18 @@ ${renderPart("Situations", [renderNote("Sequences of events in which bugs tend t
 ${ofGaps}
 </div>`;
 }
+
+function explainNoFailover({ situations }: Reached): string {
+  const find = (wanted: string) => situations.find(({ id }) => id === wanted);
+  const served = find("all-served")?.count ?? 0;
+  if (served > 0) {
+    return `the other nodes served every key in ${formatCount(served, "outage")}, but had not failed it first, and reported no new leader`;
+  }
+  return find("failover")?.obstacle ?? "in no outage were the other nodes seen to serve every key";
+}
+
+const explainNoRestart = ({ totals }: Reached): string =>
+  totals?.restarts === 0 ? "no node was killed" : "no killed node was seen to become ready";
 
 const renderNote = (text: string): Html => html`<p class="note">${text}</p>`;
 
@@ -66,8 +84,6 @@ function renderCounts(all: readonly { readonly name: string; readonly count: num
 
 /** Renders the median and the longest of some times, and their histogram. */
 async function renderTimes(id: string, noun: string, timesMs: readonly number[]): Promise<Html> {
-  if (timesMs.length === 0) return html`<p>No ${noun} was timed.</p>`;
-
   const sorted = sortNumbers(timesMs);
   const median = formatDuration(quantile(sorted, 0.5));
   const longest = formatDuration(sorted.at(-1)!);

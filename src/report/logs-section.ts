@@ -46,7 +46,7 @@ export function renderLogsAround(
     return html`<h3><a href="${log.href}">Log of ${log.node}</a></h3>${rows.length === 0 ? html`<p class="note">${none}</p>` : html`<ol>${rows}</ol>`}`;
   };
   const ordered = logs.toSorted((a, b) => Number(b.node === node) - Number(a.node === node));
-  return html`<div class="logs"><h2>What the nodes logged</h2><p class="note">Dark lines are from that time.${isSimulated ? "" : ` A line has the time at which kvtest saw it, about ${LOG_INTERVAL_MS} ms after it was written at most.`}</p>${ordered.map(renderLog)}</div>`;
+  return html`<div class="logs"><h2>What the nodes logged</h2><p class="note">Shaded lines are from that time.${isSimulated ? "" : ` A line has the time at which kvtest saw it, about ${LOG_INTERVAL_MS} ms after it was written at most.`}</p>${ordered.map(renderLog)}</div>`;
 }
 
 function renderLine({ number, timeMs, text, isDuring }: ShownLine, before?: ShownLine): Html {

@@ -58,7 +58,7 @@ export const drawViolation = (
 
   const order = picture.kind === "intervals" ? picture.order : undefined;
   const alternative = `${sentenceText(violation.what)} ${sentenceText(violation.why)}`;
-  return html`<svg role="img" aria-label="${alternative}" width="${width}" height="${drawn.height}" viewBox="0 0 ${width} ${drawn.height}">${DEFINITIONS}${drawn.content}</svg>${order === undefined ? renderInFull(picture, width < SMALL_WIDTH || caption !== undefined) : renderOrder(order)}`;
+  return html`<svg role="group" aria-label="${alternative}" width="${width}" height="${drawn.height}" viewBox="0 0 ${width} ${drawn.height}">${DEFINITIONS}${drawn.content}</svg>${order === undefined ? renderInFull(picture, width < SMALL_WIDTH || caption !== undefined) : renderOrder(order)}`;
 };
 
 /** Lists what the labels of a picture may have no room for. */
@@ -123,9 +123,12 @@ interface Bar {
   readonly hasFailed?: boolean;
 }
 
+/** The attributes with which the keyboard and screen readers reach a part of a picture. */
+const asButton = (name: string): Html => html` role="button" tabindex="0" aria-label="${name}"`;
+
 /** Draws an operation as a bar. A click on the bar selects the operation. */
 const bar = ({ x, y, width, height, words, kind, operation, hasFailed = false }: Bar): Html =>
-  html`<g class="bar ${kind}${hasFailed ? " refused" : ""}" data-operation="${operation}"><rect x="${px(x)}" y="${px(y)}" width="${px(width)}" height="${height}" rx="4"/>${text(x + width / 2, y + height / 2 + 4.5, fit(hasFailed ? `✕ ${words}` : words, width - 6), "", "middle")}</g>`;
+  html`<g class="bar ${kind}${hasFailed ? " refused" : ""}" data-operation="${operation}"${asButton(words)}><rect x="${px(x)}" y="${px(y)}" width="${px(width)}" height="${height}" rx="4"/>${text(x + width / 2, y + height / 2 + 4.5, fit(hasFailed ? `✕ ${words}` : words, width - 6), "", "middle")}</g>`;
 
 const arrow = (d: string, colour: "write" | "bad" | "plain", dashed = false): Html =>
   html`<path d="${d}" class="arrow ${colour}${dashed ? " dashed" : ""}" marker-end="url(#arrow-${colour})"/>`;
@@ -149,9 +152,9 @@ const drawPath = (
   // The bars of the old write, the new write and the read begin at x0, x1 and x2.
   const small = width < SMALL_WIDTH;
   const left = small ? 30 : 116;
-  const barWidth = small ? 62 : 118;
   const tail = small ? 52 : 130;
   const slots = source === null ? 2 : 3;
+  const barWidth = small ? Math.min(118, Math.floor((width - left - tail) / slots) - 8) : 118;
   const gap = (width - left - barWidth * slots - tail) / slots;
   const starts = Array.from({ length: slots }, (_, i) => left + gap * (i + 0.6) + barWidth * i);
   const [x0, x1, x2] =
@@ -197,7 +200,7 @@ const drawPath = (
     content: [
       fault === undefined
         ? EMPTY_HTML
-        : html`<g data-fault="${fault.id}"><rect x="${px(faultX)}" y="${writerY + 20}" width="${px(width - faultX)}" height="${readerY - writerY - 20}" fill="url(#hatch)"/></g>`,
+        : html`<g data-fault="${fault.id}"${asButton(fault.name)}><rect x="${px(faultX)}" y="${writerY + 20}" width="${px(width - faultX)}" height="${readerY - writerY - 20}" fill="url(#hatch)"/></g>`,
       // What a node held is recorded only where it acknowledged a write or answered a read.
       [writerY, readerY].map((y) => html`<path d="M${left} ${y + 10}H${width}" class="row"/>`),
       source === null ? EMPTY_HTML : strip(x0, x0 + barWidth, writerY, name(oldValue)),
@@ -231,7 +234,7 @@ const drawPath = (
           y: top,
           width: barWidth,
           height: 24,
-          words: small ? shorten(op) : formatOperation(op, 17),
+          words: small ? shorten(op, barWidth) : formatOperation(op, 17),
           kind: "write",
           operation: op.invoked,
         }),
@@ -255,7 +258,7 @@ const drawPath = (
         y: bottom,
         width: barWidth,
         height: 24,
-        words: small ? shorten(read) : formatOperation(read, 17),
+        words: small ? shorten(read, barWidth) : formatOperation(read, 17),
         kind: "bad",
         operation: read.invoked,
         hasFailed: read.type === "fail",
@@ -276,8 +279,12 @@ const drawPath = (
   };
 };
 
-const shorten = ({ f, value }: ShownOperation): string =>
-  `${f} ${show(f === "cas" && Array.isArray(value) ? (value[1] as Json) : value, 6)}`;
+/** The value matters most, so the name of the operation gives way first. */
+function shorten({ f, value }: ShownOperation, barWidth: number): string {
+  const shown = show(f === "cas" && isArray(value) ? value[1]! : value);
+  const forms = [`${f} ${shown}`, `${f.charAt(0)} ${shown}`];
+  return forms.find((form) => fit(form, barWidth - 6) === form) ?? shown;
+}
 
 /** Draws a text on a background of its own, centred vertically on `y`. */
 const label = (x: number, y: number, words: string, name: string): Html =>
@@ -719,7 +726,7 @@ const drawReplicas = (
     content: replicas.map(({ node, value, differs }, i) => {
       const x = (i % columns) * cell;
       const y = Math.floor(i / columns) * 64;
-      return html`<g class="replica${differs ? " differs" : ""}" data-node="${node}">${text(x + 1, y + 14, truncate(node, 20), "dim")}<rect x="${px(x + 1)}" y="${y + 20}" width="${px(cell - 10)}" height="32" rx="4"/>${text(x + 11, y + 40.5, fit(value, cell - 34), differs ? "red" : "")}</g>`;
+      return html`<g class="replica${differs ? " differs" : ""}" data-node="${node}"${asButton(`${node}: ${truncate(value, 60)}`)}>${text(x + 1, y + 14, truncate(node, 20), "dim")}<rect x="${px(x + 1)}" y="${y + 20}" width="${px(cell - 10)}" height="32" rx="4"/>${text(x + 11, y + 40.5, fit(value, cell - 34), differs ? "red" : "")}</g>`;
     }),
   };
 };

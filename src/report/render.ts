@@ -2,7 +2,7 @@
 
 import { formatCount } from "../../checker/base/text.js";
 import { findDetails } from "../../checker/checks.js";
-import { clientOf, type History } from "../../checker/history/operation.js";
+import { clientOf, countClients, type History } from "../../checker/history/operation.js";
 import { measurePerformance } from "../../checker/run/performance.js";
 import type { RunConfig } from "../core/test-spec.js";
 import { describeSubject, type TestedSystem } from "../diagnosis/describe.js";
@@ -92,10 +92,19 @@ ${renderReplaced(history, config)}${renderLogLinks(payload)}
 };
 
 /** The timeline has a row for each number of a client, and a run may have more of those than clients. */
-function renderReplaced({ operations }: History, config: RunConfig | null): Html | null {
+function renderReplaced({ operations, run }: History, config: RunConfig | null): Html | null {
   const rows = new Set(operations.map(clientOf)).size;
   if (config === null || rows <= config.concurrency) return null;
-  return html`<p class="note">The ${formatCount(config.concurrency, "client")} had ${formatCount(rows, "number")}, and each number has a row. A client is replaced by one with a new number after an operation whose outcome is unknown, such as a timeout.</p>`;
+
+  const { concurrency } = config;
+  let why = "";
+  if (countClients(run) !== null) {
+    why = `While a client waits for a reply, it sends its next request under another number: its own plus a multiple of ${concurrency}.`;
+  } else if (operations.some(({ type }) => type === "info")) {
+    why =
+      "A client gets a new number after an operation whose outcome is unknown, such as a timeout.";
+  }
+  return html`<p class="note">The ${formatCount(concurrency, "client")} had ${formatCount(rows, "number")}, and each number has a row. ${why}</p>`;
 }
 
 function renderScorecard(verdict: RunVerdict): Html {

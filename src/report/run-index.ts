@@ -3,7 +3,8 @@
  * relative, so it works without a server.
  */
 
-import { formatStart } from "../diagnosis/format.js";
+import { formatCount } from "../../checker/base/text.js";
+import { capitalize, formatStart } from "../diagnosis/format.js";
 import { type Content, html, trusted } from "./chart/html.js";
 import { renderVerdictIcon } from "./chart/verdict-icon.js";
 import { renderDocument } from "./document.js";
@@ -11,7 +12,12 @@ import { renderCommit, renderHeader } from "./header.js";
 import { renderHistories } from "./history-section.js";
 import { PAGE_FILES, type PageSummary } from "./page-summary.js";
 import { NONE, renderExperimentTable, renderScores } from "./runs-page.js";
-import { listHistories, type ResultFacts, type TestHistory } from "./test-history.js";
+import {
+  listHistories,
+  type ResultFacts,
+  type TestFacts,
+  type TestHistory,
+} from "./test-history.js";
 
 export interface IndexEntry extends PageSummary {
   /** The name of the directory that has the page. */
@@ -31,13 +37,14 @@ const form = document.querySelector("form");
 const fields = [...form.querySelectorAll("select, input")];
 const rows = [...document.querySelectorAll("[data-words]")].map((cell) => [cell.closest("tr"), cell.dataset]);
 const filter = () => {
-  const words = form.elements.search.value.toLowerCase().replace(/\\bseed +/g, "seed=").split(" ").filter(Boolean);
+  const words = form.elements.search.value.toLowerCase().replace(/\\bseed +/g, "seed=").split(/\\s/).filter(Boolean);
   const chosen = fields.filter(({ tagName, value }) => tagName === "SELECT" && value !== "");
   const isWord = (word) => rows.some(([, data]) => data.words.split("\\n").includes(word));
   const exact = words.filter((word) => isWord(word) || /^(?:seed=.*|\\d{1,6}|failed|passed|valid|invalid|unknown)$/.test(word));
   for (const [row, data] of rows) {
     const own = data.words.split("\\n");
-    const has = (word) => (exact.includes(word) ? own.includes(word) : data.text.includes(word));
+    const isInPath = (word) => word.split("/").includes(data.id);
+    const has = (word) => isInPath(word) || (exact.includes(word) ? own.includes(word) : data.text.includes(word));
     row.hidden = !(chosen.every(({ name, value }) => data[name].split("\\n").includes(value)) && words.every(has));
   }
   form.elements.count.value = rows.filter(([row]) => !row.hidden).length + " of " + rows.length;
@@ -62,9 +69,11 @@ const VERDICT_WORDS = { valid: "passed", invalid: "failed", unknown: "inconclusi
  * The words that say what an entry is. A search for one of them finds only such entries, and not those whose
  * texts mention it.
  */
-function listWords({ status, kind, workload, seed, faults }: IndexEntry): readonly string[] {
+function listWords({ id, status, kind, workload, seed, faults }: IndexEntry): readonly string[] {
+  // The name of a folder begins with the day and the time.
+  const [, ...start] = /^(\d{8})-(\d{6})/.exec(id) ?? [];
   const seeds = seed === undefined ? [] : [String(seed), `seed=${seed}`];
-  return [status, VERDICT_WORDS[status], kind, workload ?? [], seeds, faults].flat();
+  return [status, VERDICT_WORDS[status], kind, workload ?? [], seeds, faults, start].flat();
 }
 
 /** The filters above the table, each with the values under which an entry is found. */
@@ -93,12 +102,14 @@ export function renderRunIndex(
     const options = values.map((value) => html`<option value="${value}">${value}</option>`);
     return html`<label>${name}<select name="${name}"><option value="">all</option>${options}</select></label>`;
   });
+  const tests = new Map(facts.map((result) => [result.id, result.tests]));
+  const rows = entries.map((entry) => listCells(entry, tests.get(entry.id) ?? []));
   const body = html`${renderHeader({ title: "" })}
 <main class="runs index" ${trusted(INDEX_MARK)}>
 <h1>Runs</h1>
 ${renderHistories(listHistories(facts).filter(hasCommits), links)}
 <form>${selects}<label>search<input type="search" name="search"></label><output name="count" class="note"></output></form>
-${renderExperimentTable("Runs", COLUMNS, entries.map(listCells))}
+${renderExperimentTable("Runs", COLUMNS, rows)}
 </main>`;
   return renderDocument({ title: "Runs (kvtest)", body, script: SCRIPT });
 }
@@ -109,7 +120,17 @@ const hasCommits = ({ rows }: TestHistory): boolean =>
 const locatePage = ({ id, kind }: IndexEntry): string =>
   `./${encodeURIComponent(id)}/${PAGE_FILES[kind]}`;
 
-function listCells(entry: IndexEntry): readonly Content[] {
+/** Every row begins with one of the three verdicts, as the filter and the table of commits name them. */
+function describeEntry(entry: IndexEntry, tests: readonly TestFacts[]): string {
+  const { kind, status, title, isUnfinished } = entry;
+  if (kind === "run" || isUnfinished) return title;
+
+  const ofSuite =
+    tests.length === 0 ? "a suite" : `a suite of ${formatCount(tests.length, "test")}`;
+  return `${capitalize(status)}: ${kind === "suite" ? ofSuite : title}`;
+}
+
+function listCells(entry: IndexEntry, tests: readonly TestFacts[]): readonly Content[] {
   const {
     id,
     hasPage,
@@ -119,12 +140,13 @@ function listCells(entry: IndexEntry): readonly Content[] {
     workload,
     seed,
     status,
-    title,
     because,
     tested,
     settings,
     faults,
   } = entry;
+  const title = describeEntry(entry, tests);
+  const defects = [...new Set(tests.flatMap((test) => test.defects.map(({ name }) => name)))];
   const setup = [workload ?? [], settings, seed === undefined ? [] : `seed ${seed}`]
     .flat()
     .join(" · ");
@@ -134,6 +156,7 @@ function listCells(entry: IndexEntry): readonly Content[] {
     tested,
     setup,
     id,
+    ...defects,
     formatStart(startedAt),
     commit?.id,
     commit?.subject,
@@ -141,10 +164,10 @@ function listCells(entry: IndexEntry): readonly Content[] {
   const data = Object.entries({ ...FILTERS, words: listWords }).map(
     ([name, listValues]) => html` data-${name}="${listValues(entry).join("\n")}"`,
   );
-  const attributes = html`class="${status}" data-text="${text.toLowerCase()}"${data}`;
+  const attributes = html`class="${status}" data-id="${id.toLowerCase()}" data-text="${text.toLowerCase()}"${data}`;
   const label = html`${renderVerdictIcon(status)}${title}`;
   return [
-    html`${hasPage ? html`<a href="${locatePage(entry)}" ${attributes}>${label}</a>` : html`<span ${attributes}>${label}</span>`} <small>${because}</small> `,
+    html`${hasPage ? html`<a href="${locatePage(entry)}" ${attributes}>${label}</a>` : html`<span ${attributes}>${label}</span>`} <small>${because}</small> ${defects.length === 0 ? null : html`<small><code>${defects.join(", ")}</code></small> `}`,
     renderScores(entry.scorecard),
     tested === "" ? NONE : html`${tested} <small>${setup}</small> `,
     faults.length === 0 ? NONE : `${faults.join(", ")} `,

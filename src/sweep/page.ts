@@ -9,7 +9,8 @@ import { formatLatency } from "../../checker/run/performance-text.js";
 import { formatArguments, formatSetting } from "../config/axes.js";
 import { capitalize, formatList } from "../diagnosis/format.js";
 import { listSections, type Section } from "../diagnosis/sections.js";
-import { findPage, listPagesAbove } from "../directory/page-links.js";
+import { nameSignature } from "../diagnosis/signature.js";
+import { findPage, findProof, listPagesAbove } from "../directory/page-links.js";
 import { type Content, EMPTY_HTML, type Html, html } from "../report/chart/html.js";
 import { renderChart } from "../report/chart/svg-chart.js";
 import { renderVerdictIcon } from "../report/chart/verdict-icon.js";
@@ -132,7 +133,7 @@ function renderGrid(report: SweepReport): Html {
       ...(untested.length === 0 ? [] : [["not tested", untested.join(", ")]]),
     ].map(([title, text]) => html`<dt>${title!}</dt><dd>${text!}</dd>`);
     const verdict = html`<span class="verdict ${one.status}">${renderVerdictIcon(one.status)} ${VERDICTS[one.status]}</span>`;
-    return html`<td${tag && html` class="framed"`}>${verdict}${tag && html` <mark>${tag}</mark>`}<dl>${figures}</dl></td>`;
+    return html`<td${tag && html` class="framed"`}><b class="setting">${one.name}</b>${verdict}${tag && html` <mark>${tag}</mark>`}<dl>${figures}</dl></td>`;
   };
   const rows = down.values.map((value) => {
     const cells = settings.filter(({ setting }) => setting[down.field] === value).map(renderCell);
@@ -151,6 +152,13 @@ function renderGrid(report: SweepReport): Html {
   );
 }
 
+/** The defect that violates a check, for those that have one of their own. */
+const DEFECTS = new Map([
+  ["fresh", nameSignature({ pattern: "stale read" })],
+  ["durable", nameSignature({ pattern: "lost write" })],
+  ["converges", nameSignature({ pattern: "diverged replicas" })],
+]);
+
 function renderSettings(report: SweepReport, dir: string): Html {
   const columns = listColumns(report);
   const renderTag = (one: SettingSummary): Content => {
@@ -163,11 +171,11 @@ function renderSettings(report: SweepReport, dir: string): Html {
     one: SettingSummary,
     { title, format }: (typeof columns)[number],
   ): Content => {
-    const { status, example } = findProperty(one, title) ?? {};
+    const { status, example, checker = "" } = findProperty(one, title) ?? {};
     if (status !== "invalid") return format(one);
 
     const label = html`<span class="verdict invalid">${renderVerdictIcon("invalid")} ${format(one)}</span>`;
-    const href = findPage(example ?? null, dir);
+    const href = findProof(example ?? null, dir, DEFECTS.get(checker));
     return href === null ? label : html`<a href="${href}">${label}</a>`;
   };
   const table = renderExperimentTable(

@@ -1,7 +1,7 @@
 /** Chooses the setting that a sweep recommends, and says why. Pure. */
 
-import { groupBy, sortBy, sumBy } from "es-toolkit";
-import { formatList } from "../../checker/base/text.js";
+import { groupBy, partition, sortBy, sumBy } from "es-toolkit";
+import { formatCount, formatList } from "../../checker/base/text.js";
 import type { Validity } from "../../checker/verdict.js";
 import { LOST, STALE } from "../diagnosis/scorecard.js";
 import { failsLess, isFaster } from "./figures.js";
@@ -61,6 +61,8 @@ export function recommendSetting(
       ? `${name} ${guarantees.size > 0 ? `guarantees ${goal}: ${[...guarantees].join(", and ")}` : `met ${goal}`}.`
       : `${name} is the best setting that no run has refuted, which does not make it safe.`,
     isProven && chosen.assumes,
+    ...explainChoice(chosen, narrowDown(valid, settings), isProven ? `guarantee ${goal}` : null),
+    ...explainLacks(chosen, settings, isProven),
     alike.length > 0 && `No difference in speed from ${others} was measured beyond the spread.`,
     interrupted && "The sweep was interrupted, so this may still be refuted.",
     ...explainSettings(settings.filter(needsReason)),
@@ -101,20 +103,96 @@ export function listBest(
   candidates: readonly SettingSummary[],
   all: readonly SettingSummary[],
 ): readonly SettingSummary[] {
-  const criteria: readonly IsBetter[] = [
-    (one, other) => countUnproven(one, all) < countUnproven(other, all),
-    (one, other) => failsLess(one.requests, other.requests),
-    (one, other) => rateSurvival(one) > rateSurvival(other),
-    (one, other) => one.write !== null && other.write === null,
-    (one, other) =>
-      sumLatencies(one) < sumLatencies(other) &&
-      (isFaster(one.write, other.write) || isFaster(one.read, other.read)),
+  return sortBy(narrowDown(candidates, all).at(-1)!.kept, [({ requests }) => requests.failed]);
+}
+
+/** What one criterion has made of the settings that the earlier ones had left. */
+interface Round {
+  readonly criterion: "guarantees" | "failures" | "survival" | "measured" | "speed";
+  readonly kept: readonly SettingSummary[];
+  readonly dropped: readonly SettingSummary[];
+}
+
+function narrowDown(
+  candidates: readonly SettingSummary[],
+  all: readonly SettingSummary[],
+): readonly Round[] {
+  const criteria: readonly (readonly [Round["criterion"], IsBetter])[] = [
+    ["guarantees", (one, other) => countUnproven(one, all) < countUnproven(other, all)],
+    ["failures", (one, other) => failsLess(one.requests, other.requests)],
+    ["survival", (one, other) => rateSurvival(one) > rateSurvival(other)],
+    ["measured", (one, other) => one.write !== null && other.write === null],
+    [
+      "speed",
+      (one, other) =>
+        sumLatencies(one) < sumLatencies(other) &&
+        (isFaster(one.write, other.write) || isFaster(one.read, other.read)),
+    ],
   ];
-  const best = criteria.reduce(
-    (left, isBetter) => left.filter((one) => !left.some((other) => isBetter(other, one))),
-    candidates,
-  );
-  return sortBy(best, [({ requests }) => requests.failed]);
+
+  const rounds: Round[] = [];
+  for (const [criterion, isBetter] of criteria) {
+    const left = rounds.at(-1)?.kept ?? candidates;
+    const [dropped, kept] = partition(left, (one) => left.some((other) => isBetter(other, one)));
+    rounds.push({ criterion, kept, dropped });
+  }
+  return rounds;
+}
+
+/**
+ * A sentence for each fact that has put the chosen setting before another valid one.
+ * @param guarantee what it has in common with the others of the first round, or null if nothing is guaranteed
+ */
+function explainChoice(
+  chosen: SettingSummary,
+  rounds: readonly Round[],
+  guarantee: string | null,
+): readonly string[] {
+  const name = (some: readonly SettingSummary[]): string => formatList(some.map((one) => one.name));
+  const equals = rounds[0]!.kept;
+
+  const describe = ({ criterion, kept, dropped }: Round): string => {
+    if (criterion === "guarantees") return `Less of that is guaranteed with ${name(dropped)}.`;
+    if (criterion === "failures")
+      return `Without faults, more requests failed with ${name(dropped)}.`;
+    if (criterion === "measured") return `No write was timed with ${name(dropped)}.`;
+    if (criterion === "speed")
+      return `Without faults, ${name(dropped)} ${dropped.length === 1 ? "was" : "were"} slower.`;
+
+    const { count } = chosen.survives!;
+    const rivals = kept.length + dropped.length;
+    const among =
+      guarantee !== null && rivals === equals.length
+        ? `Of the ${rivals} valid settings that ${guarantee}`
+        : `Of the best ${rivals} settings`;
+    const others = kept.filter((one) => one !== chosen).map((one) => one.name);
+    const who =
+      others.length === 0
+        ? "it is the only one that was"
+        : `only ${formatList(["it", ...others])} were`;
+    const needsNone = dropped.some(({ survives }) => (survives?.count ?? 0) >= count);
+    return `${among}, ${who} seen to survive ${formatCount(count, "node")} down${needsNone ? " without needing a certain node" : ""}.`;
+  };
+  return rounds.filter(({ dropped }) => dropped.length > 0).map(describe);
+}
+
+/** Says what the chosen setting does not give: what a run has refuted, and what nothing guarantees. */
+function explainLacks(
+  { properties }: SettingSummary,
+  all: readonly SettingSummary[],
+  isProven: boolean,
+): readonly string[] {
+  const main = properties.filter(({ name }) => name === LINEARIZABLE || WISHES.has(name));
+  const refuted = main
+    .filter(({ status }) => status === "invalid")
+    .map(({ name }) => (name === LINEARIZABLE ? "is not linearizable" : `has ${name}`));
+  const open = main
+    .filter((one) => isProven && one.status !== "invalid" && !isGuaranteed(one, all))
+    .map(({ name }) => WISHES.get(name) ?? "linearizability");
+  return [
+    ...(refuted.length > 0 ? [`It ${formatList(refuted)}, as its runs have shown.`] : []),
+    ...(open.length > 0 ? [`It is not known to guarantee ${formatList(open)}.`] : []),
+  ];
 }
 
 /** Says what each setting lacks, and which comes closest. What all of them lack is said once. */

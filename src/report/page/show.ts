@@ -15,10 +15,11 @@ import {
 import { type Html, html } from "../chart/html.js";
 import { describeExample, renderExample, renderVerdict } from "../sections.js";
 import type { PageData } from "./data.js";
-import { type Operations, readOperations, UNKNOWN_AGE_MS } from "./operations.js";
+import { createFilter, type Operations, readOperations, UNKNOWN_AGE_MS } from "./operations.js";
 import { renderPanel, renderTabs } from "./panel.js";
 import { showPlots } from "./plots.js";
 import { listenToPointer } from "./pointer.js";
+import { revealProof, revealTimeline, uncover } from "./reveal.js";
 import { findStop, listStops, type Stop } from "./stops.js";
 import { type Hit, Timeline } from "./timeline.js";
 import {
@@ -73,7 +74,7 @@ function fill(id: string, content: Html): void {
   const box = element(id);
   const focused = box.contains(document.activeElement) ? document.activeElement : null;
   box.innerHTML = content.markup;
-  if (!(focused instanceof HTMLElement) || focused === box) return;
+  if (!(focused instanceof HTMLElement || focused instanceof SVGElement) || focused === box) return;
 
   const [same] = [...box.querySelectorAll<HTMLElement>(focused.tagName)].filter(
     ({ dataset }) => JSON.stringify(dataset) === JSON.stringify(focused.dataset),
@@ -121,7 +122,7 @@ class Page {
     this.operations = operations;
     this.#bounds = {
       seconds: payload.seconds,
-      violations: payload.violations.length,
+      defects: payload.violations.map(({ violation }) => violation.signature),
       find: operations.find,
       eventOf: (position) => operations.invoked[position]!,
     };
@@ -212,7 +213,10 @@ class Page {
     element("example-title").textContent = title;
     element("example-note").textContent = note;
     const width = Math.floor(element("picture").clientWidth);
-    if (width > 0) fill("picture", renderExample(payload, view.violation, width));
+    if (width === 0) return;
+
+    fill("picture", renderExample(payload, view.violation, width));
+    revealProof(element("picture"));
   }
 
   #fillPanel(): void {
@@ -323,7 +327,15 @@ function goTo(page: Page, stop: Stop): void {
   const to = Math.max(...times);
   const least = to === from ? AROUND_MOMENT : 0.0005;
   const margin = Math.max(least, (to - from) * (selected === null ? MARGIN : AROUND_OPERATION));
+
+  // A filter that hides the violation would leave an empty frame.
+  const shown =
+    selected?.kind === "operation"
+      ? [selected.position]
+      : violation.operations.flatMap((event) => operations.find(event) ?? []);
+  const isHidden = !shown.every(createFilter(operations, page.view));
   page.change({
+    ...(isHidden && { only: {} }),
     violation: stop.violation,
     selected,
     tab: "why",
@@ -407,10 +419,24 @@ function listenToClicks(page: Page): void {
       target instanceof Element ? target.closest<HTMLElement | SVGElement>(selector) : null;
     const [name, value] =
       Object.entries(control?.dataset ?? {}).find(([each]) => each in handlers) ?? [];
-    if (control !== null && name !== undefined) {
-      handlers[name]?.(value ?? "", control as HTMLElement);
-    }
+    if (control === null || name === undefined) return;
+
+    // These change only the timeline and the plots, which may be far away.
+    const isRemote =
+      ["zoom", "client", "node", "key"].includes(name) &&
+      control.closest("#timeline, #performance") === null;
+    handlers[name]?.(value ?? "", control as HTMLElement);
+    if (isRemote) revealTimeline();
+    else uncover(control.closest("#timeline") ? element("lanes") : control);
   });
+
+  // The parts of a picture are no real buttons, so no key clicks them by itself.
+  element("picture").addEventListener("keydown", (event) => {
+    if (!(event.target instanceof SVGElement) || !["Enter", " "].includes(event.key)) return;
+    event.preventDefault();
+    event.target.dispatchEvent(new MouseEvent("click", { bubbles: true }));
+  });
+  element("picture").addEventListener("change", () => revealProof(element("picture")));
 }
 
 /** Fills the dialog that lists the keys, and connects its button. */
@@ -450,9 +476,10 @@ function listenToShortcuts(page: Page, help: HTMLDialogElement): void {
   const stepInView = (by: number): void => {
     step(page, by);
     const hasPicture = page.view.selected === null;
-    if (page.stops.length > 0) {
-      element(hasPicture ? "example" : "timeline").scrollIntoView({ block: "nearest" });
-    }
+    if (page.stops.length === 0) return;
+
+    if (hasPicture) element("example").scrollIntoView({ block: "nearest" });
+    else revealTimeline();
   };
 
   const listen = (keys: typeof shortcuts) => (event: KeyboardEvent) => {
@@ -503,7 +530,10 @@ function listenToTimeline(page: Page): void {
     pan: (seconds) => pan(page, seconds),
     choose: (hit) => {
       if (hit === null || "text" in hit) return select(page, null);
-      return "fault" in hit ? selectFault(page, hit.fault.id) : select(page, hit.operation);
+      if ("fault" in hit) return selectFault(page, hit.fault.id);
+
+      select(page, hit.operation);
+      uncover(element("lanes"));
     },
     describe: (hit) => describeHit(hit, page.operations),
   });

@@ -29,7 +29,8 @@ export interface View {
 /** What is needed of the run to check an address, and to translate between address and view. */
 export interface Bounds {
   readonly seconds: number;
-  readonly violations: number;
+  /** The name of the defect of each violation. */
+  readonly defects: readonly string[];
   /** Converts between events in the address and positions of operations. */
   readonly find: (event: number) => number | null;
   readonly eventOf: (position: number) => number;
@@ -50,7 +51,7 @@ export const clampRange = (
 };
 
 /** Reads the view from the fragment of the address. Whatever is invalid there gets its default. */
-export const readAddress = (hash: string, { seconds, violations, find }: Bounds): View => {
+export const readAddress = (hash: string, { seconds, defects, find }: Bounds): View => {
   const text = hash.replace(/^#/, "");
   // The short form `#op-573` means `#op=573`.
   const values = new URLSearchParams(text.replace(/^op-(\d+)$/, "op=$1"));
@@ -71,12 +72,16 @@ export const readAddress = (hash: string, { seconds, violations, find }: Bounds)
   else if (fault !== null) selected = { kind: "fault", id: fault };
   else if (Number.isFinite(moment)) selected = { kind: "moment", seconds: moment };
 
+  // Other pages link to a defect by its name, because they do not know the order of this one.
+  const named = defects.indexOf(values.get("defect") ?? "");
+  const violation = named >= 0 ? named : Number(values.get("violation") ?? 1) - 1 || 0;
+
   return {
     ...(to > from ? clampRange(from, to, seconds) : { from: 0, to: seconds }),
     rows: rows === "node" || rows === "key" ? rows : "client",
     only,
     selected,
-    violation: Math.max(0, Math.min(violations - 1, Number(values.get("violation") ?? 1) - 1 || 0)),
+    violation: Math.max(0, Math.min(defects.length - 1, violation)),
     tab: tab ?? "why",
   };
 };
