@@ -15,7 +15,7 @@ import type { DatabasePreset } from "../database/definition.js";
 import { parseDefinition } from "../database/definition-schema.js";
 import { DATABASES } from "../database/known/catalogue.js";
 import { createMaelstromDatabase, findNodeProgram } from "../maelstrom/create-database.js";
-import { findPresetCall, type Given } from "../option.js";
+import { createPreset, describeByPath, findPresetCall, type Given } from "../option.js";
 import { createReference, REFERENCE } from "../reference/reference.js";
 import { NEMESIS_OPTIONS, normalizeOptions, splitSettings, withOptions } from "./options.js";
 import { findSuiteFile, locateIn, readConfigFile } from "./read-file.js";
@@ -113,7 +113,19 @@ export async function loadDatabase(
         invalidValue("database", String(given), `expected a definition, or one of ${NAMES}`),
       );
     }
-    const preset = isPreset ? (given as unknown as DatabasePreset) : null;
+    let preset = isPreset ? (given as unknown as DatabasePreset) : null;
+    if ("extends" in given) {
+      const { extends: base, ...fields } = given;
+      const original = DATABASES.get(String(base));
+      if (original === undefined) {
+        const expected = `expected one of ${[...DATABASES.keys()].join(", ")}`;
+        return refuse((describeField ?? describeByPath)(["extends"], expected));
+      }
+      preset = createPreset(null, original.options, (values) => ({
+        ...original.create(values),
+        ...fields,
+      }));
+    }
     const known = [...DATABASES].find(([, builtIn]) => builtIn === preset)?.[0];
     if (known !== undefined) return loadDatabase(known, cwd);
 

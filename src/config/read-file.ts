@@ -2,13 +2,15 @@
 
 import { existsSync } from "node:fs";
 import { extname, join } from "node:path";
-import { isNode, LineCounter } from "yaml";
+import { type Document, isMap, isNode, isScalar, LineCounter } from "yaml";
 import { isTooDeep, TOO_DEEP } from "../../checker/base/nesting.js";
 import { errorMessage } from "../../checker/base/text.js";
 import { parseYaml } from "../../nemesis/schedule/parse-yaml.js";
 import { readInput } from "../core/inputs.js";
 import { hideSecrets } from "../core/secrets.js";
 import { importUserModule } from "../core/user-module.js";
+import { describeByPath } from "../option.js";
+import { findMisplaced } from "./misplaced-fields.js";
 
 /** The names that the file of a suite can have, in the order of precedence. */
 export const SUITE_FILES = [
@@ -76,6 +78,13 @@ function readYaml(file: string): ReadSuccess | ReadFailure {
     return { problems: [errorMessage(error)] };
   }
 
+  const misplaced = findMisplaced(data).map(({ path, problem }) => {
+    const offset = findName(document, path);
+    const line = offset === undefined ? "" : `line ${lines.linePos(offset).line}: `;
+    return line + describeByPath(path, problem);
+  });
+  if (misplaced.length > 0) return { problems: misplaced };
+
   return {
     data,
     lineOf: (path) => {
@@ -88,6 +97,13 @@ function readYaml(file: string): ReadSuccess | ReadFailure {
       return 1;
     },
   };
+}
+
+/** Where the name of a field stands. Its value may begin in a later line. Undefined behind an alias. */
+function findName(document: Document, path: readonly (string | number)[]): number | undefined {
+  const parent = document.getIn(path.slice(0, -1), true);
+  const names = isMap(parent) ? parent.items.map(({ key }) => key).filter(isScalar) : [];
+  return names.find(({ value }) => value === path.at(-1))?.range?.[0];
 }
 
 /** Loads TypeScript and JavaScript without a build step. */

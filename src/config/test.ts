@@ -76,7 +76,7 @@ export const isTest = (data: unknown): data is Test =>
   typeof data === "object" &&
   data !== null &&
   "database" in data &&
-  !["tests", "run", "retries", "unknown"].some((field) => field in data);
+  !["tests", "run", "retries", "unknown", "known", "container"].some((field) => field in data);
 
 const code = z.custom((value) => typeof value === "function", "expected a function");
 const name = z.string().regex(NODE_NAME, "expected letters, digits and . - _");

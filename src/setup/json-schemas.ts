@@ -30,7 +30,11 @@ function describeOptions(): z.ZodType {
 const SECOND_STEPS = new Map<unknown, z.ZodType>([
   [
     SHARED_FIELDS.database,
-    z.union([databaseDefinition, z.string().meta({ examples: [...DATABASES.keys()] })]),
+    z.union([
+      databaseDefinition,
+      z.string().meta({ examples: [...DATABASES.keys()] }),
+      z.looseObject({ extends: z.enum([...DATABASES.keys()]) }),
+    ]),
   ],
   [SHARED_FIELDS.run, describeOptions()],
   [databaseDefinition.shape.start, launchTemplate],
