@@ -85,7 +85,7 @@ export const describeAvailability = (details: PerformanceDetails): string =>
 /** Like `describeAvailability`, with only the longest outages, so that it fits into a line. */
 export function summarizeAvailability(details: PerformanceDetails): string {
   if ([details.write, details.read].every((figures) => figures && hidesOutage([figures]))) {
-    return `The longest outage is unknown, because ${STALLED}.${describeSlowest(details)}`;
+    return `The longest downtime is unknown, because ${STALLED}.${describeSlowest(details)}`;
   }
 
   const outages = (["write", "read"] as const).flatMap((kind) => {
@@ -99,7 +99,7 @@ export function summarizeAvailability(details: PerformanceDetails): string {
   });
   if (outages.length === 0) return describeAvailability(details);
 
-  return `Longest outage: ${outages.join(", ")}.${describeSlowest(details)}`;
+  return `Longest downtime: ${outages.join(", ")}.${describeSlowest(details)}`;
 }
 
 /** A sentence about a service that took longer to return than the fault and any outage lasted. */
@@ -125,9 +125,9 @@ function describeOutages(details: PerformanceDetails): string {
     const figures = details[kind];
     if (figures === null || figures.availability === null) return [];
     const { totalOutageMs, longestOutageMs, stall } = figures;
-    if (hidesOutage([figures])) return `Longest outage of ${kind}s: ? (${STALLED}).`;
+    if (hidesOutage([figures])) return `Longest downtime of ${kind}s: ? (${STALLED}).`;
     if (longestOutageMs === 0 && findDoubt(figures)) {
-      return `Longest outage of ${kind}s: ? (${findDoubt(figures)}).`;
+      return `Longest downtime of ${kind}s: ? (${findDoubt(figures)}).`;
     }
     if (longestOutageMs === 0) return `${NAMES[kind]} were always available.`;
 
@@ -146,7 +146,7 @@ function describeOutages(details: PerformanceDetails): string {
 export function describeUnsent({ read, write }: PerformanceDetails): string {
   const count = (read?.unsent ?? 0) + (write?.unsent ?? 0);
   if (count === 0) return "";
-  return `${formatCount(count, "operation")} found no free client, because all were waiting for replies. That is not counted as an outage.`;
+  return `${formatCount(count, "operation")} found no free client, because all were waiting for replies. That is not counted as downtime.`;
 }
 
 /**

@@ -12,7 +12,7 @@ import {
 import { nameKeys, STALLED } from "../../checker/run/performance-text.js";
 import { listUnconfirmedServices } from "../../checker/run/slow-services.js";
 import { toValidity, type Validity, worstValidity } from "../../checker/verdict.js";
-import { type Limit, METRICS, parseExpectation } from "../core/expectation.js";
+import { type Limit, METRICS, nameMetric, parseExpectation } from "../core/expectation.js";
 import { formatDuration, formatNumber, formatPercent, formatRate } from "../diagnosis/format.js";
 
 interface LimitResult {
@@ -296,7 +296,9 @@ function describeMetric({ metric, f, during }: Limit): string {
   else if (during === "calm") when = " outside faults";
   else when = ` during ${during}`;
 
-  return metric === "converges within" ? "time until the nodes agreed" : `${metric}${of}${when}`;
+  return metric === "converges within"
+    ? "time until the nodes agreed"
+    : `${nameMetric(metric)}${of}${when}`;
 }
 
 function describeValue(limit: Limit, value: number, prefix = ""): string {

@@ -46,7 +46,7 @@ export function reportCommand(): Command {
       "page to write (default: report.html in the run directory, or next to the history)",
     )
     .option("--open", "open the page in a browser")
-    .option("--list", "list all runs, and the history of each test")
+    .option("--list", "list all runs, and the trend of each test")
     .option("--json", "with --list: print JSON")
     .option("--bug", "write the bug report on a defect, with a script that has been tried")
     .option("--db <file>", "with --bug: the definition of the store")

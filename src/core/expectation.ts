@@ -88,7 +88,7 @@ const LIMIT =
   /^([a-z][a-z0-9 ]*?)(?: of ([\w-]+))? ?(<=|>=|<|>|=) ?([\d.]+) ?([a-z%/ ]*?)(?: (during|outside) ([\w-]+))?$/;
 
 const LIMIT_EXAMPLES =
-  'such as "linearizable", "converges within 5s", "stale reads < 1 %", "p99 < 50ms during partition", "p95 of reads < 20 ms", "availability > 99 % during faults", "throughput > 200/s", "outage < 2s", "lost writes = 0"';
+  'such as "linearizable", "converges within 5s", "stale reads < 1 %", "p99 < 50ms during partition", "p95 of reads < 20 ms", "availability > 99 % during faults", "throughput > 200/s", "downtime < 2s", "lost writes = 0"';
 
 /** Parses one expectation. A wrong text gives a `problem` that says what is wrong with it. */
 export function parseExpectation(
@@ -119,7 +119,9 @@ export function parseExpectation(
 
   const metric = findMetric(name);
   if (metric === null) {
-    return problem(`unknown metric "${name}" (expected one of ${Object.keys(METRICS).join(", ")})`);
+    return problem(
+      `unknown metric "${name}" (expected one of ${METRIC_KEYS.map(nameMetric).join(", ")})`,
+    );
   }
   const bound = parseAmount(Number(amount), unit, METRICS[metric]);
   if (bound === null) {
@@ -208,11 +210,15 @@ export function readExpected(text: string, hasLevels: boolean, problems: string[
 }
 
 /** The metric with this name, or null. "p99 latency" means the same as "p99". */
+/** An outage is a time in which nodes are away, so users read another word for one without service. */
+export const nameMetric = (metric: Metric): string => (metric === "outage" ? "downtime" : metric);
+
+/** The keys of a constant table. */
+const METRIC_KEYS = Object.keys(METRICS) as readonly Metric[];
+
 const findMetric = (name: string): Metric | null =>
-  // The keys of a constant table.
-  (Object.keys(METRICS) as Metric[]).find(
-    (metric) => metric === name || `${metric} latency` === name,
-  ) ?? null;
+  METRIC_KEYS.find((metric) => [metric, nameMetric(metric), `${metric} latency`].includes(name)) ??
+  null;
 
 const UNITS = {
   ms: "a time, such as 50ms, 1.5s or 2m",

@@ -262,10 +262,10 @@ export function explainTable({ columns, rows }: TrialTable, showsAvailable = tru
     notes.push("? the history proves neither yes nor no for this trial");
   }
   if (showsAvailable && rows.some(({ hasPause }) => hasPause)) {
-    notes.push('"after" gives the longest outage');
+    notes.push('"after" gives the longest downtime');
   }
   if (showsAvailable && rows.some(({ hasStop }) => hasStop)) {
-    notes.push('"stop" is an outage that lasted until the fault ended');
+    notes.push('"stop" is a downtime that lasted until the fault ended');
   }
   if (rows.some(({ name }) => name === WALK)) {
     notes.push("walk: many outages in a row, with few requests");

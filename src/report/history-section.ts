@@ -67,7 +67,7 @@ function renderHistory({ name, rows }: TestHistory, links: ReadonlyMap<string, s
     ...figures.map((figure, i) => drawSpread(row.figures[figure], ends[i]!)),
   ]);
   return renderExperimentTable(
-    `History of ${name}`,
+    `Trend of ${name}`,
     columns.map((title) => ({ title })),
     cells,
   );

@@ -70,8 +70,8 @@ export function renderPerformance(details: PerformanceDetails): Html {
 <ul class="legend">${OUTCOMES.filter(({ name }) => hasDueTimes || name !== "not sent").map(({ name, colour, symbol }) => html`<li><span class="swatch ${colour}" data-symbol="${symbol}"></span>${name}</li>`)}${PERCENTILES.map(({ name, colour }) => html`<li><span class="swatch rule ${colour}"></span>${name}</li>`)}<li><span class="swatch rule dashed"></span>at least, because of timeouts</li><li>pale: too few samples</li></ul>
 <p class="service">${describeAvailability(details)} <span class="note">${unsent && `Not sent: ${unsent} ${UNSENT_NOTE}`} ${describeLag(details)}</span></p>
 <details><summary>Figures during and outside faults, and by node</summary>
-<div class="scroll" tabindex="0" role="group" aria-label="Figures"><table class="figures"><thead><tr><td></td>${["available", "longest outage", ...STATISTICS, "throughput"].map((head) => html`<th scope="col">${head}</th>`)}</tr></thead><tbody>${rows}</tbody></table></div>
-<p class="note">An outage is a time in which some or all keys were not served, and “available” is the share of the time without one. ? means that ${[...doubts].join(", or that ")}. &gt; means “at least”, because operations timed out. ${FEW_SAMPLES_NOTE}.</p></details>
+<div class="scroll" tabindex="0" role="group" aria-label="Figures"><table class="figures"><thead><tr><td></td>${["available", "longest downtime", ...STATISTICS, "throughput"].map((head) => html`<th scope="col">${head}</th>`)}</tr></thead><tbody>${rows}</tbody></table></div>
+<p class="note">A downtime is a time in which some or all keys were not served, and “available” is the share of the time without one. ? means that ${[...doubts].join(", or that ")}. &gt; means “at least”, because operations timed out. ${FEW_SAMPLES_NOTE}.</p></details>
 </section>`;
 }
 

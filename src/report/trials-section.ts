@@ -133,7 +133,7 @@ const renderPictures = (faults: readonly FaultOnPage[]): Content =>
 
 const REQUESTS = "requests";
 const RECOVERY = "time to recover";
-const nameOutage = (kind: OperationKind): string => `outage of ${kind}s`;
+const nameOutage = (kind: OperationKind): string => `downtime of ${kind}s`;
 
 type RequestCounts = { readonly [kind in OperationKind]: { sent: number; ok: number } };
 

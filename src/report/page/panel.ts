@@ -110,7 +110,7 @@ ${OPERATION_KINDS.map((kind) => {
   return (
     impact &&
     fact(
-      `Outage of ${kind}s`,
+      `Downtime of ${kind}s`,
       `${impact.isStalled || (impact.outageMs === 0 && fault.doubt[kind]) ? "?" : formatDuration(impact.outageMs)}; time to recover: ${formatRecovery(impact)}`,
     )
   );
