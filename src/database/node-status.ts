@@ -16,6 +16,8 @@ type Field = readonly [name: string, value: StatusFields[string]];
  * @param wanted the names of the fields to keep, each with those below it. Default: all.
  */
 export function readStatusReply(reply: string, wanted?: readonly string[]): StatusFields {
+  if (reply.trim() === "") throw new Error("the reply is empty");
+
   const all = listFields(reply);
   const isWanted = ([name]: Field): boolean =>
     wanted?.some((one) => name === one || name.startsWith(`${one}/`)) ?? true;

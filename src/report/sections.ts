@@ -87,7 +87,7 @@ export function renderExample(payload: Payload, chosen: number, width: number): 
   const violation = payload.violations[chosen]!;
   const details = violation.story?.isWalk
     ? renderStoryLanes(payload, chosen)
-    : renderTrace(payload.traces[chosen] ?? null, payload);
+    : renderTrace(payload.traces[chosen] ?? null, payload, violation.story?.statuses);
   return html`${drawViolation(violation, payload.faults, width)}${details}${renderLogLinks(payload)}`;
 }
 

@@ -5,6 +5,7 @@
 
 import { formatCount } from "../../checker/base/text.js";
 import { capitalize, formatTime, matchNames } from "../diagnosis/format.js";
+import type { StatusChange } from "../diagnosis/story-statuses.js";
 import type { Trace, TraceLine } from "../diagnosis/trace.js";
 import { type Content, EMPTY_HTML, type Html, html } from "./chart/html.js";
 import type { Payload } from "./payload.js";
@@ -26,7 +27,11 @@ interface Period {
 
 type Surroundings = Pick<Payload, "lanes" | "faults" | "isAttached">;
 
-export function renderTrace(trace: Trace | null, surroundings: Surroundings): Html {
+export function renderTrace(
+  trace: Trace | null,
+  surroundings: Surroundings,
+  statuses: readonly StatusChange[] = [],
+): Html {
   if (trace === null || trace.lines.length === 0) return EMPTY_HTML;
   const { lines } = trace;
   const { lanes, faults, isAttached = false } = surroundings;
@@ -39,6 +44,12 @@ export function renderTrace(trace: Trace | null, surroundings: Surroundings): Ht
   const rows: readonly Row[] = [
     ...listLeaders(lanes, period),
     ...listFaults(faults, period),
+    ...statuses.map(({ time, node, text }) => ({
+      time,
+      kind: "status",
+      source: node,
+      content: html`<b>status</b> ${text}`,
+    })),
     ...lines.map((line) => ({ ...line, content: highlightNames(line.text, trace) })),
   ];
   const renderRow = ({ time, kind, source, content }: Row): Html =>

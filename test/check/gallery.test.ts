@@ -35,6 +35,7 @@ test.each(names)("%s is found again, and its counterexample stays small", async 
   const dir = join(gallery, name);
   const checked = await kvtestHere(["check", dir, "--json"]);
   expect(checked.exitCode).toBe(1);
+  expect(checked.stderr).not.toContain("kvtest: ");
   const now = JSON.parse(checked.stdout) as RunVerdict;
   const then = JSON.parse(readFileSync(join(dir, "verdict.json"), "utf8")) as RunVerdict;
   expect(outline(now)).toMatchObject(outline(then));

@@ -61,7 +61,7 @@ tests:
     expect(page).toMatch(
       />followers <[^]*linearizable<\/dt><dd[^>]*>no<.*stale reads<\/dt><dd[^>]*>\d+</,
     );
-    const reports = [...page.matchAll(/href="([^"]+)">Open the report/g)].map(([, link]) =>
+    const reports = [...page.matchAll(/href="([^"#]+)[^"]*">Open the report/g)].map(([, link]) =>
       readFileSync(join(dir, file, "..", link!), "utf8"),
     );
     expect(page).toMatch(/<small>[\d,]+ operations succeeded, .*0 failed, 0 unknown/);

@@ -229,7 +229,7 @@ longTest(
   async () => {
     const quorums = "--mode quorum --read-quorum 1 --write-quorum 3";
     const text = await simulate(`${quorums} --nemesis partition --time-limit 4`);
-    expect(text).toMatch(/^VALID [^]* regular +yes [^]* Longest outage: writes [^]* not tested /);
+    expect(text).toMatch(/^VALID [^]* regular +yes [^]* Longest downtime: writes [^]* not tested /);
   },
 );
 

@@ -34,7 +34,7 @@ longTest(
     const folder = join(dir, "runs", name);
     const page = readFileSync(join(folder, "sweep.html"), "utf8");
     expect(readFileSync(join(dir, "runs/index.html"), "utf8")).toMatch(
-      /\/sweep\.html"[^>]*><svg.*<\/svg>No setting is valid/,
+      /\/sweep\.html"[^>]*><svg.*<\/svg>Invalid: No setting is valid/,
     );
     const [, chart = ""] = /role="img" aria-label="([^"]+)"/.exec(page) ?? [];
     expect(chart).toMatch(/^Writes\. W=1: .* Stale reads\. W=1: /);

@@ -43,6 +43,7 @@ test("limits are parsed with unit, kind of operation and period", () => {
     during: "faults",
   });
   expect(limitOf("throughput >= 200/s")).toMatchObject({ comparison: ">=", bound: 200 });
+  expect(limitOf("downtime < 1s").metric).toBe("outage");
   expect(limitOf("outage of writes < 1s during kill")).toMatchObject({
     f: "write",
     during: "kill",

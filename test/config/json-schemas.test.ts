@@ -29,7 +29,11 @@ test("init points editors to the schema if the project has installed kvtest", ()
 test("the schema accepts the suites and definitions of the manual", () => {
   const texts = [
     ...PAGES.flatMap((page) => listBlocks(readPage(page)))
-      .filter(({ language, text }) => language === "yaml" && /^(?:database|name):/m.test(text))
+      // The other blocks are only parts of a definition, which test/docs/yaml.test.ts pastes into one.
+      .filter(
+        ({ language, text }) =>
+          language === "yaml" && /^database:\n  (?:name|extends):/m.test(text),
+      )
       .map(({ text }) => text),
     readPage("src/docs/examples/suite.yaml"),
     "{ name: db, nodes: { a: null }, http: { read: { path: / }, write: { path: /, method: PUT } } }",

@@ -109,7 +109,9 @@ test("the short text of a long story counts its earliest steps, and keeps those 
   const { brief, printed } = explain(write("n1", "x", 1), ...kills, gone("n2", "x"));
 
   expect(printed.match(/n\d killed/g)).toHaveLength(30);
-  expect(brief).toMatch(/^ 1\. No fault\. +n1 acknowledges x = 1\.\n {2}… 17 more steps.*\n19\. /);
+  expect(brief).toMatch(
+    /^ 1\. No fault\. +n1 acknowledges x = 1\.\n +\[open .*\n {2}… 17 more steps.*\n19\. /,
+  );
   expect(brief).toMatch(/\n31\. n1 killed\.\n32\. All faults end\. +n2 returns x = nil\./);
 });
 

@@ -21,7 +21,13 @@ import {
 import { tellFirst } from "./first-story.js";
 
 const print = (run: ReportInput): string => tellFirst(diagnose(run).violations, 90).join("\n");
-const printSteps = (run: ReportInput) => print(run).trimEnd().split("\n\n")[0]!.split("\n");
+/** The steps without the times of their requests, which story-times.test.ts is about. */
+const printSteps = (run: ReportInput) =>
+  print(run)
+    .replaceAll(/\n +\[open[^\]]*\]/g, "")
+    .trimEnd()
+    .split("\n\n")[0]!
+    .split("\n");
 
 test("a walk of ten outages is shown step by step", async () => {
   const text = print(failedWalk());
@@ -45,16 +51,16 @@ test("an answer between two faults is shown between them, and nothing after the 
 });
 
 test.each([
-  ["Unicode values", 'sent as "ü€鍵😀4"'],
-  ["empty text", 'sent as ""'],
-  ["keys that end in a space", 'the key is sent as "runKEY "'],
-])("a write with the edge case %s says once how it was sent", (edgeCase, sent) => {
+  ["Unicode values", '"ü€鍵😀4"', "4 in the history"],
+  ["empty text", '""', "4 in the history"],
+  ["keys that end in a space", "4", 'the key is sent as "runKEY "'],
+])("a write with the edge case %s is shown as it was sent", (edgeCase, value, remark) => {
   const keys = Array.from({ length: 1000 }, (_, i) => `u${i}`);
   const key = keys.find((one) => findEdgeCase(one, [edgeCase]) !== null)!;
   const run = recordRun([WALK, write("n1", key, 4), read("n2", key, null)], [edgeCase]);
   expect(printSteps(run).map((line) => line.slice("1. No fault.  ".length))).toEqual([
-    `n1 acknowledges ${key} = 4 (${sent.replace("KEY", key)}).`,
-    `n2 returns ${key} = nil.  <- expected 4`,
+    `n1 acknowledges ${key} = ${value} (${remark.replace("KEY", key)}).`,
+    `n2 returns ${key} = nil.  <- expected ${value}`,
   ]);
 });
 

@@ -51,7 +51,7 @@ test("where the sentence doubts that there was no outage, so does the table", ()
       write: { ...details.write!, availability: 1, longestOutageMs: 0, trials },
     }).markup;
   };
-  const unknown = [/Longest outage of writes: \?/, /Writes<\/th><td>\?<\/td><td>\?</];
+  const unknown = [/Longest downtime of writes: \?/, /Writes<\/th><td>\?<\/td><td>\?</];
 
   expect(unknown.map((pattern) => pattern.test(render(null)))).toEqual([true, true]);
   expect(unknown.map((pattern) => pattern.test(render(false)))).toEqual([false, false]);

@@ -174,7 +174,7 @@ describe.skipIf(hasNoBrowser)("the pages", { concurrent: false }, () => {
       ...ids.map(() => "1"),
     ]);
     for (const text of await page
-      .locator('#trials [data-label="outage of writes"]')
+      .locator('#trials [data-label="downtime of writes"]')
       .allInnerTexts()) {
       expect(text).toMatch(/(\d+) of \1 succeeded/);
     }

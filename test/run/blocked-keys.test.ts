@@ -26,7 +26,7 @@ longTest(
     const { exitCode, text } = await runWithoutNode(3);
 
     expect(exitCode).toBe(1);
-    expect(text.match(/Outage of writes[^,]*|writes of some keys stop/g)).toMatchInlineSnapshot(`
+    expect(text.match(/Downtime of writes[^,]*|writes of some keys stop/g)).toMatchInlineSnapshot(`
     [
       "Outage of writes of some keys: 6.42 s",
       "writes of some keys stop",

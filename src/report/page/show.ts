@@ -487,6 +487,7 @@ function listenToShortcuts(page: Page, help: HTMLDialogElement): void {
     if (act === undefined || help.open) return;
     event.preventDefault();
     act();
+    if (keys === shortcuts) uncover(element("lanes"));
   };
   element("plot").addEventListener("keydown", listen(shortcuts));
   addEventListener("keydown", listen(globalShortcuts));

@@ -424,6 +424,6 @@ test("a stall that hides the outages of both reads and writes is named once", ()
   const details = measurePerformance(history(steady(0, 1000)));
   const stalled = { ...details.write!, stall: { availability: 0.1, longestOutageMs: 900 } };
   expect(summarizeAvailability({ ...details, read: stalled, write: stalled })).toBe(
-    "The longest outage is unknown, because kvtest itself was stalled.",
+    "The longest downtime is unknown, because kvtest itself was stalled.",
   );
 });
