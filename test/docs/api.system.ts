@@ -161,7 +161,7 @@ test.each(MODULES)("the reference has every export of $name", async ({ name, exp
   const values = exports.filter(({ symbol }) => symbol.flags & ts.SymbolFlags.Value);
   await expectPage(name.replace("kvtest", "api").replace("/", "-"), [
     `# The exports of ${name}`,
-    "[The guide](../guide/10-library.md) has examples. An editor shows the types that are too long for these tables.",
+    "[The guide](../guide/library.md) has examples. An editor shows the types that are too long for these tables.",
     ...listFirstValues(name, values),
     "## Functions and values",
     values.map((one) => linkTo(one.name)).join(", "),

@@ -19,10 +19,11 @@ import {
 /** The pages of the guide that take long, in groups. Each group has a file `commands-GROUP.system.ts`. */
 const GROUPS = {
   "own-store": ["1-own-store", "2-results", "client-programs"],
-  confirm: ["3-confirm-a-fix"],
-  gate: ["4-ci", "9-operations"],
-  sweep: ["5-compare-settings"],
-  campaigns: ["8-campaigns"],
+  confirm: ["5-confirm-a-fix"],
+  gate: ["3-ci", "actions"],
+  "real-store": ["real-store"],
+  sweep: ["7-compare-settings"],
+  campaigns: ["campaigns", "several-machines"],
 };
 
 /** The group "other" has all further pages, so that none is left out. */

@@ -85,7 +85,7 @@ test("the reference lists every trial, mix, situation and defect", async () => {
       SITUATION_IDS.map((id) => [code(id), nameSituation(id)!]),
     ),
     "## Defects",
-    "The failures with one name are one defect, unless a gate finds [triggers](../guide/known-defects.md#what-is-a-trigger) that tell them apart. The most harmful comes first.",
+    "The failures with one name are one defect, unless a gate finds [triggers](../guide/6-known-defects.md#what-is-a-trigger) that tell them apart. The most harmful comes first.",
     formatMeanings(["name", "the failures in which"], SIGNATURE_STEMS, DEFECTS),
   ]);
 });
@@ -157,7 +157,7 @@ test("the reference has every word of a walk", async () => {
     "A walk is a list of steps. Each step hinders some nodes in place of those of the step before, and lasts until something has happened at the others. You can write one yourself, and give the text or its file to `--faults`:",
     `\`\`\`text\n${EXAMPLE}\n\`\`\``,
     "Here n1 is cut off and gets three writes, until n2 or n3 acknowledges a write. Then n1 is back, n2 is killed and n3 restarts, and the election that follows is stopped after two messages.",
-    "`#` begins a comment, and `;` can take the place of a line break. A [kept walk](../guide/3-confirm-a-fix.md#how-do-i-keep-it-from-coming-back) shows its steps in this language, but runs from its `trials`, which also have its requests.",
+    "`#` begins a comment, and `;` can take the place of a line break. A [kept walk](../guide/5-confirm-a-fix.md#how-do-i-keep-it-from-coming-back) shows its steps in this language, but runs from its `trials`, which also have its requests.",
     "## The first line",
     "One *wait* is the time in which the timeouts of your store expire: about one and a half failovers. A step whose end does not come gives up after one or two waits. With `slow walk`, each step waits for its failover and its answers.",
     "A test of a suite that has a walk as its `faults` also runs that slow copy.",
@@ -179,7 +179,7 @@ test("the reference has every word of a walk", async () => {
         ["`RESTART n3`", "[these nodes restart](#restarts) when the step begins"],
         [
           "`compact on n2 during that`",
-          "an [action](../guide/9-operations.md), `before`, `during` or `after` the outage. `at n1` after its nodes says who is asked, and a final `and left open` puts off its undo until the next step has ended",
+          "an [action](../guide/actions.md), `before`, `during` or `after` the outage. `at n1` after its nodes says who is asked, and a final `and left open` puts off its undo until the next step has ended",
         ],
         ["`slow links`, `very slow links`", "all links are delayed by 0.5 % or 2 % of a wait"],
         ["`3 writes to it`", "so many writes go to the first nodes. For several, write `to them`"],

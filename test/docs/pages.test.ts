@@ -32,7 +32,7 @@ test("commands stand in console blocks, which a test runs, unless their page has
   expect(others.toSorted()).toEqual([
     "README.md",
     "src/docs/course/maelstrom.md",
-    "src/docs/guide/8-campaigns.md",
+    "src/docs/guide/several-machines.md",
     "src/docs/reference/machines.md",
   ]);
 });
@@ -71,8 +71,8 @@ test("the messages of unknown verdicts point to exactly the sections of their pa
 });
 
 test.each([
-  ["6-own-workload", "lease", 4],
-  ["10-library", "library", 1],
+  ["own-workload", "lease", 4],
+  ["library", "library", 1],
 ])("the guide %s quotes its example as it is", (page, folder, count) => {
   const quotes = listBlocks(readPage(`src/docs/guide/${page}.md`)).filter(
     ({ language }) => language === "ts",

@@ -108,7 +108,7 @@ async function startSlurm() {
 
 /** The Slurm script of the documentation, for four tasks instead of sixteen. */
 function readScript(): string {
-  const page = readFileSync(join(repoRoot, "src/docs/guide/8-campaigns.md"), "utf8");
+  const page = readFileSync(join(repoRoot, "src/docs/guide/several-machines.md"), "utf8");
   const [, script] = /```sh\n(#!\/bin\/sh\n#SBATCH.*?)```/s.exec(page) ?? [];
   if (script === undefined) throw new Error("no Slurm script in the documentation");
   return script.replaceAll("16", "4").replace("0-15", "0-3");
