@@ -156,7 +156,9 @@ test("an outage whose keys were taken over is named, although its node answered 
     `
     "1. n3 paused.  n2 serves in place of n3.
                    n1 acknowledges x = 1.
+                   [open for 1.0 ms, sent 3.0 ms after the fault of step 1]
                    n2 returns x = nil.  <- expected 1
+                   [open for 1.0 ms, sent 5.0 ms after the fault of step 1]
     "
   `,
   );
@@ -369,7 +371,11 @@ test("a lost write that no client missed is shown with what was read back", () =
     The last reads after the trial found neither that write nor a later one.
 
     1. No fault.                 n1 acknowledges x = 1.
+                                 [open for 1.0 ms, sent 4.0 ms before the fault of
+                                 step 2]
                                  n1 acknowledges x = 2.
+                                 [open for 1.0 ms, sent 2.0 ms before the fault of
+                                 step 2]
     2. n1 killed and restarted.  n1 returns x = 1.  <- expected 2
 
     client 0     |-write 1-||-write 2-|
