@@ -179,7 +179,7 @@ function renderSettings(report: SweepReport, dir: string): Html {
     return href === null ? label : html`<a href="${href}">${label}</a>`;
   };
   const table = renderExperimentTable(
-    "Settings",
+    "Table of the settings",
     [{ title: "Setting" }, ...columns.map(({ title }) => ({ title: capitalize(title) }))],
     report.settings.map((one) => [
       html`<details><summary>${one.name}${renderTag(one)}</summary>${renderDetails(one, report.settings)}</details>`,

@@ -16,15 +16,15 @@ import { end, isolate, mark, read, recordRun, WALK, write } from "./failed-walk.
 
 const HEIGHT = 900;
 
-/** Its followers answer reads, and its leader forgets what they have not got. */
+/** Its followers answer reads, and a new leader lacks what the old one has acknowledged. */
 const SUITE = `database: reference
 tests:
   - name: two defects
     expect: [linearizable, durable]
     run:
       { simulate: true, seed: 1, nodes: 3, write-quorum: 0, read-from: any, replication-delay: 200ms,
-        workload: unique-register, rate: 200, time-limit: 2s, set: { workload.keys: 200, failover: manual },
-        faults: "at 1800ms isolate n1 for 1s; at 1990ms promote n2" }
+        workload: unique-register, rate: 100, time-limit: 4s, set: { workload.keys: 50, failover: naive },
+        faults: "at 1s isolate n1 for 4s" }
 `;
 
 /** A walk whose proof ends after a hundred other writes. */

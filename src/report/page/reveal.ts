@@ -1,9 +1,9 @@
 /** Scrolls the page and its boxes, so that the reader sees what a click or a key has changed. */
 
-/** The room that is left between a revealed row and the edge of its box, in pixels. */
-const MARGIN = 48;
+/** The room that is left between a part and the sheet, in pixels. */
+const MARGIN = 8;
 
-/** Scrolls the box with the requests around a counterexample to the last request of its proof. */
+/** Scrolls the box with the requests around a counterexample, so that the last request of its proof is in the middle. */
 export function revealProof(picture: HTMLElement): void {
   const box = picture.querySelector<HTMLElement>("[role=region]");
   const row = [...(box?.querySelectorAll(".is-proof, .is-request") ?? [])].at(-1);
@@ -12,7 +12,7 @@ export function revealProof(picture: HTMLElement): void {
   const cell = [...row.children].findLast(({ textContent }) => textContent !== "")!;
   const frame = box.getBoundingClientRect();
   const { bottom, right } = cell.getBoundingClientRect();
-  box.scrollBy(Math.max(0, right - frame.right), Math.max(0, bottom + MARGIN - frame.bottom));
+  box.scrollBy(Math.max(0, right - frame.right), bottom - (frame.top + frame.height / 2));
 }
 
 /** On a narrow page, the details of a selection are a sheet at the lower edge. This moves a part above it. */
@@ -20,7 +20,7 @@ export function uncover(part: Element): void {
   const panel = document.getElementById("panel")!;
   if (getComputedStyle(panel).position !== "fixed" || panel.contains(part)) return;
 
-  const covered = part.getBoundingClientRect().bottom - panel.getBoundingClientRect().top;
+  const covered = part.getBoundingClientRect().bottom + MARGIN - panel.getBoundingClientRect().top;
   if (covered > 0) scrollBy(0, covered);
 }
 
