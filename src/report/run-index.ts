@@ -3,7 +3,6 @@
  * relative, so it works without a server.
  */
 
-import { formatCount } from "../../checker/base/text.js";
 import { capitalize, formatStart } from "../diagnosis/format.js";
 import { type Content, html, trusted } from "./chart/html.js";
 import { renderVerdictIcon } from "./chart/verdict-icon.js";
@@ -121,14 +120,8 @@ const locatePage = ({ id, kind }: IndexEntry): string =>
   `./${encodeURIComponent(id)}/${PAGE_FILES[kind]}`;
 
 /** Every row begins with one of the three verdicts, as the filter and the table of commits name them. */
-function describeEntry(entry: IndexEntry, tests: readonly TestFacts[]): string {
-  const { kind, status, title, isUnfinished } = entry;
-  if (kind === "run" || isUnfinished) return title;
-
-  const ofSuite =
-    tests.length === 0 ? "a suite" : `a suite of ${formatCount(tests.length, "test")}`;
-  return `${capitalize(status)}: ${kind === "suite" ? ofSuite : title}`;
-}
+const describeEntry = ({ kind, status, title, isUnfinished }: IndexEntry): string =>
+  kind === "run" || isUnfinished ? title : `${capitalize(status)}: ${title}`;
 
 function listCells(entry: IndexEntry, tests: readonly TestFacts[]): readonly Content[] {
   const {
@@ -145,7 +138,7 @@ function listCells(entry: IndexEntry, tests: readonly TestFacts[]): readonly Con
     settings,
     faults,
   } = entry;
-  const title = describeEntry(entry, tests);
+  const title = describeEntry(entry);
   const defects = [...new Set(tests.flatMap((test) => test.defects.map(({ name }) => name)))];
   const setup = [workload ?? [], settings, seed === undefined ? [] : `seed ${seed}`]
     .flat()

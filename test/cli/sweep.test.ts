@@ -64,7 +64,7 @@ longTest(
     const links = [...page.matchAll(/<a href="(clusters\/[^"]+)"><span class="verdict invalid"/g)];
     expect(links.length).toBeGreaterThanOrEqual(4);
     for (const [, link] of links) {
-      expect(readFileSync(join(folder, link!), "utf8")).toContain("Invalid:");
+      expect(readFileSync(join(folder, link!.split("#")[0]!), "utf8")).toContain("Invalid:");
     }
   },
 );

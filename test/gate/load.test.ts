@@ -133,7 +133,7 @@ tests:
   expect((await problemsOf("kvtest.config.yaml", values)).map(shortenLists)).toMatchInlineSnapshot(`
     [
       "line 1: run.color: unknown option (expected one of workload, time-limit, operations, …, via)",
-      "line 7: tests[0].expect[0]: "linearisable": expected a check (linearizable, consistency, fresh, …, safe), an isolation level such as serializable or snapshot-isolation, or a limit, such as "linearizable", "converges within 5s", "stale reads < 1 %", "p99 < 50ms during partition", "p95 of reads < 20 ms", "availability > 99 % during faults", "throughput > 200/s", "outage < 2s", "lost writes = 0"",
+      "line 7: tests[0].expect[0]: "linearisable": expected a check (linearizable, consistency, fresh, …, safe), an isolation level such as serializable or snapshot-isolation, or a limit, such as "linearizable", "converges within 5s", "stale reads < 1 %", "p99 < 50ms during partition", "p95 of reads < 20 ms", "availability > 99 % during faults", "throughput > 200/s", "downtime < 2s", "lost writes = 0"",
       "line 8: tests[0].expect[1]: "p99 < 3 parsecs": invalid limit "3parsecs" (expected a time, such as 50ms, 1.5s or 2m)",
       "line 9: tests[1].name: duplicate name "one" (already used by tests[0])",
       "line 10: tests[1].run.json: not supported in a suite (use kvtest ci --json)",

@@ -160,7 +160,7 @@ test("the page of a pass has its answers, its search, what happened and what was
     "busy (2) quick (1)",
     "7 kill",
     "3 failovers timed: median 300 ms , longest 900 ms",
-    "No restart was timed.",
+    "No restart was timed: no killed node was seen to become ready.",
     "4 a leader was lost",
     "clocks (they are not listed)",
     "1 situation not tested, because it has no deletes a key was deleted",
@@ -205,7 +205,7 @@ test("each defect has its story and its line, and each failed cluster links to i
   ]);
   const marks = [...page.matchAll(/href="([^"]+)"[^>]*><text[^>]*>([^<]+)/g)];
   expect(new Set(marks.map(([, href, text]) => `${text} ${href}`))).toEqual(
-    new Set(["✕ B a%20cluster/report.html", "✕ B #test-0-1"]),
+    new Set(["✕ B a%20cluster/report.html#defect=crash", "✕ B #test-0-1"]),
   );
   expect(page).toContain('id="test-0-1"');
 });

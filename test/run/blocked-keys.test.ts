@@ -27,11 +27,11 @@ longTest(
 
     expect(exitCode).toBe(1);
     expect(text.match(/Downtime of writes[^,]*|writes of some keys stop/g)).toMatchInlineSnapshot(`
-    [
-      "Outage of writes of some keys: 6.42 s",
-      "writes of some keys stop",
-    ]
-  `);
+      [
+        "Downtime of writes of some keys: 6.42 s",
+        "writes of some keys stop",
+      ]
+    `);
   },
 );
 

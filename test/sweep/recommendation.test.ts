@@ -70,7 +70,10 @@ test("quorums that do not overlap are not recommended, although no stale read wa
   expect(text).toMatchInlineSnapshot(`
     "Use R=2 W=2
     R=2 W=2 (writes wait for 2 of 3 replicas, reads ask 2 of 3 replicas) guarantees fresh reads and durable writes: every read asks a replica that has the latest write, and each write is stored on 2 nodes.
-    This assumes that the clocks of the nodes agree, because the write with the latest timestamp wins."
+    This assumes that the clocks of the nodes agree, because the write with the latest timestamp wins.
+    Less of that is guaranteed with R=2 W=1.
+    Of the 3 valid settings that guarantee fresh reads and durable writes, it is the only one that was seen to survive 1 node down.
+    It is not linearizable, as its runs have shown."
   `);
 });
 
@@ -79,7 +82,8 @@ test("a write that waits for no follower is not recommended, and a quorum says w
   const { text, table } = await sweep({ writeQuorum: "0,2" }, stores);
   expect(text).toMatchInlineSnapshot(`
     "Use W=2
-    W=2 (2 followers and the leader) guarantees fresh reads and durable writes: the leader answers all reads, and each write is stored on 3 nodes."
+    W=2 (2 followers and the leader) guarantees fresh reads and durable writes: the leader answers all reads, and each write is stored on 3 nodes.
+    Less of that is guaranteed with W=0."
   `);
   expect(table).toContain("1 down, not n1");
 });
@@ -235,7 +239,9 @@ test("without faults, a recommendation does not speak of durable writes", async 
   expect(text).toMatchInlineSnapshot(`
     "Use W=2
     W=2 (writes wait for 2 of 3 replicas) guarantees fresh reads: every read asks a replica that has the latest write.
-    This assumes that the clocks of the nodes agree, because the write with the latest timestamp wins."
+    This assumes that the clocks of the nodes agree, because the write with the latest timestamp wins.
+    Without faults, W=3 was slower.
+    It is not known to guarantee linearizability."
   `);
 });
 
@@ -286,7 +292,8 @@ longTest("no setting of a database that promises nothing is called safe", async 
   const ended = await sweep(flags, [STALE, { ms: 2 }, { ms: 3 }]);
   expect(ended.text).toMatchInlineSnapshot(`
     "Try W=2, but no setting is known to guarantee fresh reads and durable writes
-    W=2 is the best setting that no run has refuted, which does not make it safe."
+    W=2 is the best setting that no run has refuted, which does not make it safe.
+    Without faults, W=3 was slower."
   `);
 
   const href = writeReport("0: figures 0");
