@@ -285,8 +285,9 @@ class ActionInterpreter {
 
     for (const [i, instruction] of actions.entries()) {
       this.#position = i;
-      if (this.#statuses && describeStep(this.#trial, i) !== null)
+      if (this.#statuses && describeStep(this.#trial, i) !== null) {
         await this.#statuses.askBriefly();
+      }
       if (hold) await hold.beforeInstruction(this.#trial, i);
       if (this.#overdue.signal.aborted) return actions.slice(0, i);
       // Where keys have stayed blocked, the loss of further nodes would measure nothing.

@@ -153,11 +153,13 @@ function explainChoice(
 
   const describe = ({ criterion, kept, dropped }: Round): string => {
     if (criterion === "guarantees") return `Less of that is guaranteed with ${name(dropped)}.`;
-    if (criterion === "failures")
+    if (criterion === "failures") {
       return `Without faults, more requests failed with ${name(dropped)}.`;
+    }
     if (criterion === "measured") return `No write was timed with ${name(dropped)}.`;
-    if (criterion === "speed")
+    if (criterion === "speed") {
       return `Without faults, ${name(dropped)} ${dropped.length === 1 ? "was" : "were"} slower.`;
+    }
 
     const { count } = chosen.survives!;
     const rivals = kept.length + dropped.length;

@@ -114,7 +114,7 @@ describe.skipIf(hasNoBrowser)("a reader", { concurrent: false }, () => {
   test("reads the same three verdicts in every row of the index", async () => {
     await open(join(out, "index.html"));
     const titles = await page.locator("[aria-label=Runs] [data-words]").allInnerTexts();
-    expect(titles.map((title) => title.split(":")[0]).toSorted()).toEqual([
+    expect(titles.map((title) => title.split(":")[0]!).toSorted()).toEqual([
       "Invalid",
       "Invalid",
       "Valid",

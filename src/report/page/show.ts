@@ -88,6 +88,7 @@ export const showPage = async (data: PageData): Promise<void> => {
   const page = new Page(data);
   const help = createHelp();
   listenToClicks(page);
+  if (page.payload.violations.length > 0) listenToPicture(element("picture"));
   markNames(element("report"));
   listenToShortcuts(page, help);
   listenToTabKeys(page);
@@ -429,14 +430,16 @@ function listenToClicks(page: Page): void {
     if (isRemote) revealTimeline();
     else uncover(control.closest("#timeline") ? element("lanes") : control);
   });
+}
 
+function listenToPicture(picture: HTMLElement): void {
   // The parts of a picture are no real buttons, so no key clicks them by itself.
-  element("picture").addEventListener("keydown", (event) => {
+  picture.addEventListener("keydown", (event) => {
     if (!(event.target instanceof SVGElement) || !["Enter", " "].includes(event.key)) return;
     event.preventDefault();
     event.target.dispatchEvent(new MouseEvent("click", { bubbles: true }));
   });
-  element("picture").addEventListener("change", () => revealProof(element("picture")));
+  picture.addEventListener("change", () => revealProof(picture));
 }
 
 /** Fills the dialog that lists the keys, and connects its button. */

@@ -46,8 +46,9 @@ export function learnLeader(
   const select = (statuses: readonly NodeStatus[], [name, wanted]: Sign) =>
     statuses.filter(({ node, fields = {} }) => {
       const [, other] = /^\{\/(.*)\}$/.exec(String(wanted)) ?? [];
-      if (other !== undefined)
+      if (other !== undefined) {
         return (fields[name] ?? null) !== null && fields[name] === fields[other];
+      }
       return fields[name] === (wanted === "{name}" ? node : wanted);
     });
   const fitting = signs.filter(
