@@ -182,7 +182,9 @@ export function findUnsupportedKinds(input: PlanInput): string[] {
   const { faults: kinds, params = {} } = input.test.nemesis;
   const draws = { ...describeDraws(input), forMs: 1, turn: 0, clients: undefined };
   if (kinds.includes("partition") && draws.patterns.length === 0) {
-    return ['the partition "leader" requires a database that reports its leader (add the field leader to its definition, or let kvtest init --status find it)'];
+    return [
+      'the partition "leader" requires a database that reports its leader (add the field leader to its definition, or let kvtest init --status find it)',
+    ];
   }
 
   const words = Object.entries(params).flatMap(([name, values = []]) =>
