@@ -18,6 +18,7 @@ import { type Detail, isToldByStories, listSections, type Section } from "../dia
 import { RUN_FILES, SWEEP_FILES } from "../directory/files.js";
 import { formatDefects, indent } from "./defects-text.js";
 import { describeNextStep } from "./pages.js";
+import { formatComparison } from "./sweep-text.js";
 import { formatChecks, paint, type Style } from "./verdict-text.js";
 
 /** The result of a run or of a history, without its files. */
@@ -75,6 +76,8 @@ function formatSection(section: Section, { style, detail, hasStories }: Look): r
       return indent(describeDefects(section.defects));
     case "trials":
       return indent(formatBriefTable(section.table));
+    case "settings":
+      return formatComparison(section.table, columns).map(escapeInvisible);
     case "answers":
       return indent(
         hasStories

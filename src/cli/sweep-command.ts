@@ -28,7 +28,7 @@ import {
   WORKLOAD,
 } from "../sweep/plan.js";
 import { describeRecommendation, type SweepReport } from "../sweep/report.js";
-import { describeSweep, formatSweepTable } from "../sweep/table.js";
+import { tabulateSweep } from "../sweep/table.js";
 import type { WrittenSweep } from "../sweep/write-sweep.js";
 import { EXIT, exitCodeOf, warn } from "./exit.js";
 import { addProjectDatabase, allowOnly } from "./given-options.js";
@@ -36,6 +36,7 @@ import { ProgressLine } from "./progress-line.js";
 import { describeSearch } from "./progress-text.js";
 import { formatResult } from "./result-text.js";
 import { handleShutdown } from "./signals.js";
+import { formatComparison, formatSweepTable } from "./sweep-text.js";
 import { addHiddenOptions, warnOfUnusedFields } from "./test-options.js";
 import { readTerminalStyle } from "./verdict-text.js";
 
@@ -127,7 +128,7 @@ async function sweep(flags: Flags, args: readonly string[]): Promise<number> {
   const printTable = (report: SweepReport): void => {
     const lines = printed
       ? listLateViolations(printed, report).flatMap((line) => wrap(line, width))
-      : formatComparison(report, width);
+      : ["", ...formatComparison(tabulateSweep(report), width)];
     if (lines.length > 0 && flags.json !== true) process.stdout.write(`${formatLines(lines)}\n`);
     printed = report;
   };
@@ -141,15 +142,10 @@ async function sweep(flags: Flags, args: readonly string[]): Promise<number> {
     observer: options.observer,
     onRun: (title) => progress.beginRun(title),
     onProgress: (state) => progress.summarize(describeSearch(state)),
-    onMeasured: (first) =>
-      log(
-        formatLines([
-          "",
-          "Under load without faults:",
-          ...formatSweepTable(first, width, "figures"),
-          "",
-        ]),
-      ),
+    onMeasured(first) {
+      const table = tabulateSweep(first, "figures");
+      log(formatLines(["", table.heading, ...formatSweepTable(table, width), ""]));
+    },
     onInterrupted: printTable,
   }).finally(() => shutdown.release());
 
@@ -174,7 +170,9 @@ async function merge(paths: readonly string[], flags: Flags): Promise<number> {
   const written = await writeSweep(report, dir, { out, observer });
 
   if (json !== true && report.settings.length > 0) {
-    process.stdout.write(`${formatLines(formatComparison(report, readWidth()))}\n`);
+    process.stdout.write(
+      `\n${formatLines(formatComparison(tabulateSweep(report), readWidth()))}\n`,
+    );
   }
   const leftOut = report.merged?.leftOut;
   if (json !== true && leftOut) process.stdout.write(`${leftOut}\n`);
@@ -184,19 +182,13 @@ async function merge(paths: readonly string[], flags: Flags): Promise<number> {
 
 const readWidth = (): number => Math.max(60, Math.min(100, readTerminalStyle().columns));
 
-const formatComparison = (report: SweepReport, width: number): readonly string[] => [
-  "",
-  ...wrap(describeSweep(report), width),
-  "",
-  ...formatSweepTable(report, width),
-];
-
+/** Its table has been printed already, because that does not wait for the last checks. */
 function printResult({ dir, report }: WrittenSweep, { json }: Flags): void {
   const style = { colour: false, columns: readWidth() };
   const text =
     json === true
       ? JSON.stringify({ dir, ...report })
-      : `\n${formatResult(describeRecommendation(report, dir), style, "brief")}`;
+      : `\n${formatResult(describeRecommendation(report, dir), style, "brief", ({ kind }) => kind !== "settings")}`;
   process.stdout.write(`${text}\n`);
 }
 

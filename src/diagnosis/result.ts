@@ -47,7 +47,26 @@ export interface Result {
   readonly sweep?: SweepFacts;
 }
 
+/** The settings of a sweep, side by side. */
+export interface SweepTable {
+  readonly heading: string;
+  /** The name of each row. */
+  readonly settings: readonly string[];
+  readonly columns: readonly {
+    readonly title: string;
+    readonly cells: readonly string[];
+    /** What it says, unless the title is enough. */
+    readonly legend?: string;
+    /** Set if it has the answer of a check. */
+    readonly isProperty?: boolean;
+  }[];
+  /** Explains the words of some cells, for a medium that has no room for the legends. */
+  readonly briefLegends: readonly string[];
+  readonly notes: readonly string[];
+}
+
 export interface SweepFacts {
+  readonly table: SweepTable;
   /** Why this setting is recommended, or why none is. */
   readonly reasons: readonly string[];
   /** The run directory with the story against the setting that comes closest, or null. */

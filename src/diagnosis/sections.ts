@@ -27,7 +27,7 @@ import { formatKnownList, type KnownResult, type ShownDefect, showDefects } from
 import { capitalize } from "./format.js";
 import { accepts, describeEntry, describeWidth, selectUnaccepted } from "./known-entries.js";
 import { type Diagnosed } from "./outline.js";
-import type { Result, SweepFacts } from "./result.js";
+import type { Result, SweepFacts, SweepTable } from "./result.js";
 import { type Score, type Scorecard } from "./scorecard.js";
 import type { TrialTable } from "./trial-table.js";
 import type { IllustratedViolation, Violation } from "./violations.js";
@@ -37,6 +37,7 @@ export type Section =
   | { readonly kind: "reason"; readonly text: string }
   | { readonly kind: "defects"; readonly defects: readonly ShownDefect[] }
   | { readonly kind: "trials"; readonly table: TrialTable | null }
+  | { readonly kind: "settings"; readonly table: SweepTable }
   | { readonly kind: "answers"; readonly scorecard: Scorecard; readonly verdict: Validity }
   /** What one history has shown. The table and the checks are null where they would be too much. */
   | {
@@ -126,8 +127,8 @@ function listShownDefects({ defects, reruns, outline }: Result): readonly Sectio
   return shown.length === 0 ? [] : [{ kind: "defects", defects: shown }];
 }
 
-/** The table of a sweep is no section, because it is also shown while the sweep runs. */
-const listOfSweep = (result: Result, { reasons, story }: SweepFacts): readonly Section[] => [
+const listOfSweep = (result: Result, { table, reasons, story }: SweepFacts): readonly Section[] => [
+  { kind: "settings", table },
   ...reasons.map((text): Section => ({ kind: "reason", text })),
   ...listUntested(result),
   ...(story === null ? [] : [{ kind: "file", label: "story", dir: story } as const]),

@@ -95,8 +95,9 @@ function renderSection(section: Section, test: ShownTest): Content {
     case "untested":
     case "file":
       return null;
-    // Only the result of one history has these.
+    // Only the result of one history or of a sweep has these.
     case "reason":
+    case "settings":
     case "trials":
     case "findings":
       return null;

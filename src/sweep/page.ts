@@ -8,6 +8,7 @@ import { formatCount } from "../../checker/base/text.js";
 import { formatLatency } from "../../checker/run/performance-text.js";
 import { formatArguments, formatSetting } from "../config/axes.js";
 import { capitalize, formatList } from "../diagnosis/format.js";
+import type { SweepTable } from "../diagnosis/result.js";
 import { listSections, type Section } from "../diagnosis/sections.js";
 import { nameSignature } from "../diagnosis/signature.js";
 import { findPage, findProof, listPagesAbove } from "../directory/page-links.js";
@@ -27,7 +28,7 @@ import {
   type Property,
   type SettingSummary,
 } from "./rows.js";
-import { findProperty, formatLinearizable, listColumns, listNotes } from "./table.js";
+import { findProperty, formatLinearizable, listColumns } from "./table.js";
 
 /** Two charts fit side by side on a wide page, and one on a phone. */
 const CHART_WIDTHS = { wide: 570, narrow: 360 } as const;
@@ -70,7 +71,9 @@ export async function renderSweep(report: SweepReport, dir: string): Promise<str
     sections: [
       html`${sections.map((section) => renderAdvice(section, report, dir))}`,
       renderGrid(report),
-      renderSettings(report, dir),
+      ...sections
+        .filter((one) => one.kind === "settings")
+        .map(({ table }) => renderSettings(table, report, dir)),
       charts.length > 0
         ? renderSection(
             "charts",
@@ -159,36 +162,33 @@ const DEFECTS = new Map([
   ["converges", nameSignature({ pattern: "diverged replicas" })],
 ]);
 
-function renderSettings(report: SweepReport, dir: string): Html {
-  const columns = listColumns(report);
+function renderSettings(shown: SweepTable, report: SweepReport, dir: string): Html {
+  const { columns } = shown;
   const renderTag = (one: SettingSummary): Content => {
     const tag = findTag(report, one);
     return tag && html` <mark>${tag}</mark>`;
   };
 
   // A violation links to the report of its run.
-  const renderCell = (
-    one: SettingSummary,
-    { title, format }: (typeof columns)[number],
-  ): Content => {
+  const renderCell = (one: SettingSummary, title: string, text: string): Content => {
     const { status, example, checker = "" } = findProperty(one, title) ?? {};
-    if (status !== "invalid") return format(one);
+    if (status !== "invalid") return text;
 
-    const label = html`<span class="verdict invalid">${renderVerdictIcon("invalid")} ${format(one)}</span>`;
+    const label = html`<span class="verdict invalid">${renderVerdictIcon("invalid")} ${text}</span>`;
     const href = findProof(example ?? null, dir, DEFECTS.get(checker));
     return href === null ? label : html`<a href="${href}">${label}</a>`;
   };
   const table = renderExperimentTable(
     "Table of the settings",
     [{ title: "Setting" }, ...columns.map(({ title }) => ({ title: capitalize(title) }))],
-    report.settings.map((one) => [
+    report.settings.map((one, row) => [
       html`<details><summary>${one.name}${renderTag(one)}</summary>${renderDetails(one, report.settings)}</details>`,
-      ...columns.map((column) => renderCell(one, column)),
+      ...columns.map(({ title, cells }) => renderCell(one, title, cells[row]!)),
     ]),
   );
 
   const notes = [
-    ...listNotes(report).map((note) => html`<li>${note}</li>`),
+    ...shown.notes.map((note) => html`<li>${note}</li>`),
     ...Object.entries(groupBy(columns, ({ legend = "" }) => legend)).map(([legend, same]) =>
       legend ? html`<li><b>${same.map(({ title }) => title).join(", ")}:</b> ${legend}</li>` : null,
     ),

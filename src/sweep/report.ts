@@ -12,6 +12,7 @@ import {
   withholdRecommendation,
 } from "./recommendation.js";
 import { judgeSweep, type SettingSummary } from "./rows.js";
+import { tabulateSweep } from "./table.js";
 
 /** The content of `sweep.json`. */
 export interface SweepReport extends Omit<SweepScope, "settings"> {
@@ -88,6 +89,6 @@ export function describeRecommendation(report: SweepReport, dir: string): Result
     advice: null,
     dir,
     command: report.interrupted ? report.command : null,
-    sweep: { reasons: sentences, story },
+    sweep: { table: tabulateSweep(report), reasons: sentences, story },
   };
 }

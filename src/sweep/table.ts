@@ -2,16 +2,10 @@
 
 import { groupBy, maxBy, minBy } from "es-toolkit";
 import { addTo } from "../../checker/base/lists.js";
-import {
-  formatCount,
-  formatList,
-  formatPercent,
-  formatRate,
-  formatTable,
-  wrap,
-} from "../../checker/base/text.js";
+import { formatCount, formatList, formatPercent, formatRate } from "../../checker/base/text.js";
 import { describeExcuse } from "../../checker/run/excuses.js";
 import { formatSetting } from "../config/axes.js";
+import type { SweepTable } from "../diagnosis/result.js";
 import { STALE } from "../diagnosis/scorecard.js";
 import { formatSpeed } from "./figures.js";
 import type { SweepReport } from "./report.js";
@@ -221,49 +215,23 @@ export function listNotes(report: SweepReport, content: TableContent = "all"): r
   return [...[...byNote].map(([note, names]) => `${note} (${formatList(names)})`), ...unequal];
 }
 
-/**
- * Formats the table with one line for each setting, and with its notes. If that is wider than `width`,
- * answers that all settings share become a note, then the guarantees are left to the page, and then the
- * settings get numbers.
- */
-export function formatSweepTable(
-  report: SweepReport,
-  width: number,
-  content: TableContent = "all",
-): readonly string[] {
+export function tabulateSweep(report: SweepReport, content: TableContent = "all"): SweepTable {
   const { settings } = report;
-  const format = (columns: readonly SweepColumn[], isNumbered = false): readonly string[] => {
-    const titles = ["setting", ...columns.map(({ title }) => title)].map((title) => {
-      const middle = title.indexOf(" ", title.length / 2 - 1);
-      return middle < 0 ? ["", title] : [title.slice(0, middle), title.slice(middle + 1)];
-    });
-    const head = [0, 1].map((line) => titles.map((words) => words[line]!));
-    const rows = settings.map((one, i) => [
-      isNumbered ? `(${i + 1})` : one.name,
-      ...columns.map((column) => column.format(one)),
-    ]);
-    return formatTable([...head, ...rows].filter((row) => row.some(Boolean)));
+  const hasSome = settings.some((one) => formatStale(one) === SOME);
+  return {
+    heading: content === "all" ? describeSweep(report) : "Under load without faults:",
+    settings: settings.map(({ name }) => name),
+    columns: listColumns(report)
+      .filter(({ isFigure }) => content === "all" || isFigure)
+      .map(({ title, format, legend, isProperty }) => ({
+        title,
+        cells: settings.map(format),
+        legend,
+        isProperty,
+      })),
+    briefLegends: hasSome
+      ? [`${SOME}: there were stale reads, but none under the load without faults`]
+      : [],
+    notes: listNotes(report, content),
   };
-
-  const all = listColumns(report).filter(({ isFigure }) => content === "all" || isFigure);
-  const isShared = ({ isProperty, format: formatCell }: SweepColumn): boolean =>
-    isProperty === true && settings.length > 1 && new Set(settings.map(formatCell)).size === 1;
-  const differing = all.filter((column) => !isShared(column));
-  const fewest = differing.filter(({ title }) => title !== "guarantees");
-  const fitting = [all, differing, fewest].find((columns) =>
-    format(columns).every(({ length }) => length <= width),
-  );
-
-  const isNumbered = fitting === undefined;
-  const columns = fitting ?? all.filter(({ title }) => title !== "guarantees");
-  const answers = all
-    .filter((column) => isShared(column) && !columns.includes(column))
-    .map((column) => `${column.title}: ${column.format(settings[0]!)}`);
-  const shared = answers.length > 0 ? [`with every setting, ${answers.join("; ")}`] : [];
-  const names = isNumbered ? settings.map(({ name }, i) => `(${i + 1}) ${name}`) : [];
-  const some = settings.some((one) => formatStale(one) === SOME)
-    ? [`${SOME}: there were stale reads, but none under the load without faults`]
-    : [];
-  const notes = [...names, ...shared, ...some, ...listNotes(report, content)];
-  return [...format(columns, isNumbered), ...notes.flatMap((note) => wrap(note, width))];
 }

@@ -3,6 +3,7 @@
 import { mkdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
+import { formatSweepTable } from "../../src/cli/sweep-text.js";
 import type { Guarantees } from "../../src/core/guarantees.js";
 import { listFaults } from "../../src/core/trial.js";
 import { drawTrial } from "../../src/plan/shares.js";
@@ -10,7 +11,7 @@ import { renderSvgFile } from "../../src/report/chart/svg-chart.js";
 import { addTitle, listSweepCharts } from "../../src/sweep/charts.js";
 import { renderSweep } from "../../src/sweep/page.js";
 import { SHARES } from "../../src/sweep/plan.js";
-import { describeSweep, formatSweepTable, listNotes } from "../../src/sweep/table.js";
+import { describeSweep, listNotes, tabulateSweep } from "../../src/sweep/table.js";
 import { longTest } from "../support/long-tests.js";
 import {
   CHECKS,
@@ -32,7 +33,7 @@ async function sweep(flags: Record<string, unknown>, stores: readonly Store[]) {
   return {
     ...ended,
     text: joinLines([title, ...sentences]),
-    table: joinLines(formatSweepTable(ended, 100)),
+    table: joinLines(formatSweepTable(tabulateSweep(ended), 100)),
   };
 }
 
@@ -276,7 +277,7 @@ test("before a setting has its walks, its row has only the figures, and nothing 
   const measured = play(planned, [STALE, { ms: 4 }, {}]).slice(0, 4);
   const early = report(planned, measured, true);
 
-  expect(formatSweepTable(early, 100).join("\n")).toMatchInlineSnapshot(`
+  expect(formatSweepTable(tabulateSweep(early), 100).join("\n")).toMatchInlineSnapshot(`
     "                       stale  lost
     setting  linearizable  reads  writes  converges  guarantees      write        read
     W=1      no            2.0 %  ?       ?          nothing         1.0 ms ±0.1  1.0 ms ±0.1
@@ -441,7 +442,7 @@ test("a cell shows what has held so far, and a note names exactly the cells that
   const refuted = records.findIndex((one) => one.kind === "cluster" && one.status === "invalid");
   const early = report(planned, records.slice(0, refuted + 1), true);
 
-  const table = formatSweepTable(early, 100).join("\n");
+  const table = formatSweepTable(tabulateSweep(early), 100).join("\n");
   expect(table).toMatch(/^this setting +no +0\s%\? +none\? +yes\? /m);
   expect(listNotes(early)).toEqual([
     "? stale reads, lost writes, converges: The sweep ended before it was tested (this setting)",

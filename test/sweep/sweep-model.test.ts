@@ -2,13 +2,14 @@
 
 import * as fc from "fast-check";
 import { beforeAll, expect, test } from "vitest";
+import { formatSweepTable } from "../../src/cli/sweep-text.js";
 import { runResolvedTest } from "../../src/harness/run-test.js";
 import { createCast } from "../../src/plan/cast.js";
 import { drawWalk } from "../../src/plan/mixes.js";
 import { listTrialRecords, type SearchRecord } from "../../src/record/records.js";
 import { type PlannedSweep, SHARES } from "../../src/sweep/plan.js";
 import { chooseSweepJob } from "../../src/sweep/policy.js";
-import { formatSweepTable } from "../../src/sweep/table.js";
+import { tabulateSweep } from "../../src/sweep/table.js";
 import { freshDir } from "../cli/kvtest.js";
 import { longTest } from "../support/long-tests.js";
 import { rounds } from "../support/rounds.js";
@@ -121,7 +122,9 @@ test("no beginning of a sweep calls a setting valid that is not, and every table
       expect(["unknown", judge(drawn[i]!)]).toContain(status);
     }
     expect(early.recommendation.status).not.toBe("valid");
-    expect(formatSweepTable(early, 100).filter(({ length }) => length > 100)).toEqual([]);
+    expect(
+      formatSweepTable(tabulateSweep(early), 100).filter(({ length }) => length > 100),
+    ).toEqual([]);
   });
   fc.assert(property, { numRuns: rounds(100) });
 });
