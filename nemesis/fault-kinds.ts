@@ -21,6 +21,7 @@ export const BUILT_IN_KINDS = [
   "add",
   "promote",
   "upgrade",
+  "new-address",
 ] as const;
 
 /** A kind of fault that users need not write. */

@@ -24,6 +24,10 @@ export interface FaultLimits {
   /** If this is false, what clients send cannot be delayed or limited. */
   readonly shapesClients?: boolean;
   readonly signals?: readonly Signal[];
+  /** Whether a node can be killed without closing its connections. Default: false. */
+  readonly canVanish?: boolean;
+  /** Whether a delay can hold a catch-up. Default: false. */
+  readonly holdsCatchUps?: boolean;
   readonly diskFailures?: readonly DiskFailure["kind"][];
   readonly damages?: readonly Damage["kind"][];
   /** Whether a node may go back to the previous version. Default: true. */
@@ -69,6 +73,8 @@ export function describeLimits(system: System): FaultLimits {
     ...(packetEffects && { packetEffects }),
     ...(shapesClients === false && { shapesClients }),
     ...(targets.some((target) => target.terminate === undefined) && { signals: ["SIGKILL"] }),
+    ...(targets.some((target) => target.vanish !== undefined) && { canVanish: true }),
+    ...(network?.holdCatchUp && { holdsCatchUps: true }),
     ...(diskFailures && { diskFailures }),
     ...(damages && { damages }),
     ...(actions && {

@@ -14,6 +14,7 @@ import { DISK } from "./faults/disk.js";
 import { KILL } from "./faults/kill.js";
 import { BANDWIDTH, DELAY, PACKET } from "./faults/links.js";
 import { ADD, REMOVE } from "./faults/membership.js";
+import { NEW_ADDRESS } from "./faults/new-address.js";
 import { PARTITION } from "./faults/partition.js";
 import { PAUSE } from "./faults/pause.js";
 import { PROMOTE } from "./faults/promote.js";
@@ -44,6 +45,7 @@ const DEFINITIONS = {
   add: ADD,
   promote: PROMOTE,
   upgrade: UPGRADE,
+  "new-address": NEW_ADDRESS,
   action: ACTION,
 } satisfies { readonly [kind in FaultKind]: object };
 
@@ -77,16 +79,19 @@ export function listClients(fault: Fault): readonly string[] {
   return [...new Set(links.flatMap(({ from, to }) => [from, to]).filter(isClient))];
 }
 
-/** Events that a fault can wait for: a change of leader, or the acknowledgement of a write. */
-export const TRIGGERS = ["election", "write"] as const;
+/**
+ * Events that a fault can wait for: a change of leader, the acknowledgement of a write, or a catch-up
+ * that a delay holds.
+ */
+export const TRIGGERS = ["election", "write", "catch-up"] as const;
 
 export const timingFields = {
   /** Milliseconds after the first operation. */
   atMs: MILLISECONDS,
   forMs: MILLISECONDS,
   /**
-   * The fault waits from `atMs` on until the leader has changed, or a write has been acknowledged;
-   * `forMs` counts from then.
+   * The fault waits from `atMs` on until the leader has changed, a write has been acknowledged, or a
+   * catch-up is held; `forMs` counts from then.
    */
   after: oneOf(TRIGGERS).exactOptional(),
   /**

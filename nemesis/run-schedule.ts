@@ -9,6 +9,7 @@
 
 import { once } from "node:events";
 import { errorMessage } from "../checker/base/text.js";
+import { findAbsentNodes } from "./absent-nodes.js";
 import { nameFault, type TimedFault } from "./fault.js";
 import { Injector, type InjectorOptions } from "./inject/injector.js";
 import { stopsNodes } from "./schedule/draw-faults.js";
@@ -21,7 +22,7 @@ import { sleepUntil } from "./timeout.js";
  * it acts.
  *
  * The `value` of a begin event says what is actually done, and has `after` if the fault followed
- * its event. The `value` of an end event is `{ effective, evidence }`, plus `errors` if the undo
+ * its event, and `interrupts` with the link of a catch-up that it ends. The `value` of an end event is `{ effective, evidence }`, plus `errors` if the undo
  * failed.
  *
  * `nothing` in the value says why a fault was not done. It is in the begin event, or in the end
@@ -164,7 +165,7 @@ class RunningFaults {
     const time = this.#time;
     const dueMs = this.#startMs + atMs;
     const events = new FaultEvents(timed, (event) =>
-      this.#guard(() => this.#options.onEvent(event)),
+      this.#guard(() => this.#options.onEvent(this.#noteInterruption(event))),
     );
 
     if (!(await sleepUntil(dueMs, ended, time))) {
@@ -202,6 +203,19 @@ class RunningFaults {
 
     this.#guard(() => onRevert?.());
     return await this.#revert(injected, events);
+  }
+
+  /** Adds to the begin event of a fault which catch-up it interrupts, if any. */
+  #noteInterruption(event: ScheduleEvent): ScheduleEvent {
+    const { f, phase, value } = event;
+    if (phase !== "begin" || !this.#injector.holdsCatchUp) return event;
+
+    const names = this.#options.system.targets.map(({ name }) => name);
+    const absent = findAbsentNodes(f, value, names);
+    if (absent === null || absent.how === "paused") return event;
+
+    const interrupts = this.#injector.interruptCatchUp(absent.nodes);
+    return interrupts === null ? event : { ...event, value: { ...value, interrupts } };
   }
 
   /** Undoes a fault, and ends it with the evidence of its effect. */
@@ -261,12 +275,28 @@ class RunningFaults {
         wait: (untilMs, ended) => this.#waitForWrite(untilMs, ended),
       };
     }
+    if (after === "catch-up") {
+      return {
+        isReported: system.network?.holdCatchUp !== undefined,
+        what: "catch-ups",
+        missed: "no delay held a catch-up",
+        wait: (untilMs, ended) => this.#waitForCatchUp(untilMs, ended),
+      };
+    }
     return {
       isReported: system.leader !== undefined,
       what: "its leader",
       missed: "the leader did not change",
       wait: (untilMs, ended) => waitForNewLeader(system, untilMs, ended, this.#time),
     };
+  }
+
+  async #waitForCatchUp(untilMs: number, ended: AbortSignal): Promise<boolean> {
+    const time = this.#time;
+    while (!this.#injector.holdsCatchUp && time.nowMs() < untilMs && !ended.aborted) {
+      await sleepUntil(time.nowMs() + POLL_INTERVAL_MS, ended, time);
+    }
+    return this.#injector.holdsCatchUp;
   }
 
   async #waitForWrite(untilMs: number, ended: AbortSignal): Promise<boolean> {
@@ -335,7 +365,7 @@ class FaultEvents {
   }
 }
 
-/** Interval between two queries for the leader. */
+/** Interval between two looks for a new leader, or for a catch-up. */
 const POLL_INTERVAL_MS = 20;
 
 /**

@@ -74,6 +74,15 @@ export type Version = (typeof VERSIONS)[number];
 export interface Target {
   readonly name: NodeName;
   kill?(): Promise<void>;
+  /**
+   * Kills the node like a machine that loses its power. Nothing reaches it or leaves it until its next
+   * start, and its connections are never closed. The other end gets a reset when it then uses one.
+   */
+  vanish?(): Promise<void>;
+  /** What was measured when the node last vanished, or null if it never has. */
+  countSilence?(): SilenceCounts | null;
+  /** Gives the node, which must be down, another address. Its names then lead there, and the old one nowhere. */
+  changeAddress?(): Promise<AddressChange>;
   /** Sends SIGTERM; resolves when the node has exited. */
   terminate?(): Promise<void>;
   /** Resolves when the node is ready. */
@@ -136,6 +145,20 @@ export interface Target {
   wipe?(): Promise<number>;
   /** Like `wipe`, but it never replaces the member, because an action does that. */
   deleteData?(): Promise<number>;
+}
+
+/** What became of the connections of a node that has vanished. */
+export interface SilenceCounts {
+  /** The connections that its kernel has tried to close. */
+  readonly withheldCloses: number;
+  /** The packets from or to vanished nodes that were delivered all the same. */
+  readonly passedPackets: number;
+}
+
+/** The old and the new address of a node. */
+export interface AddressChange {
+  readonly from: string;
+  readonly to: string;
 }
 
 /**
@@ -240,6 +263,12 @@ export interface Network {
    * null at the next call. With null it only releases.
    */
   holdAfter?(limit: MessageLimit | null): Promise<PassedMessages | null>;
+  /**
+   * Lets so many bytes of a catch-up pass on the link, and holds all further ones. If `from` ends
+   * meanwhile, they are lost. Resolves with true when the holding begins, or with false at the next
+   * call for this link. With null it only releases.
+   */
+  holdCatchUp?(from: NodeName, to: NodeName, bytes: number | null): Promise<boolean>;
   /** Counters that are not `wanted` may be zero, if that is quicker. Default: all are wanted. */
   counters(wanted?: readonly (keyof LinkCounters)[]): Promise<readonly LinkCounters[]>;
 }
@@ -290,6 +319,8 @@ export interface FaultEvidence {
    * count as having tested this kind of fault, even if other faults of the kind took effect.
    */
   readonly bypassed?: boolean;
+  /** Of nodes that were to vanish: whether no packet from or to them got through. */
+  readonly wasSilent?: boolean;
   /** Whether the fault could not be undone, so that it stayed active until the end of the run. */
   readonly stuck?: boolean;
   /** Whether it is unknown what the fault has left behind. Later violations then do not count. */

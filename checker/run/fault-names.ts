@@ -49,10 +49,12 @@ export function nameDiskFault(value: Json): string | null {
 
 /** A kill with SIGTERM lets the node shut down, so its defects lie in other code than a crash's. */
 function findKind({ f, value }: FaultEvent): string {
-  const { signal, action } = fieldsOf(value);
+  const { signal, silent, action } = fieldsOf(value);
   const ofDisk = nameDiskFault(value);
   if (ofDisk !== null) return ofDisk;
   if (action === f) return `action ${f}`;
+  if (f === "new-address") return "change of address";
+  if (f === "kill" && silent === true) return "silent kill";
   return f === "kill" && signal === "SIGTERM" ? "shutdown" : f;
 }
 

@@ -20,7 +20,17 @@ export type SituationCount = Readonly<z.output<typeof situationCount>>;
 export const reachedSchema = z.object({
   situations: z.readonly(z.array(situationCount)),
   /** The times that nodes were away, that one was restarted, and that counted messages were held. */
-  totals: z.optional(z.object({ outages: z.int(), restarts: z.int(), holds: z.int() })),
+  totals: z.optional(
+    z.object({
+      outages: z.int(),
+      restarts: z.int(),
+      holds: z.int(),
+      /** The faults whose nodes vanished in silence. Earlier versions did not count them, or the next. */
+      silences: z.optional(z.int()),
+      /** The faults that interrupted a catch-up. */
+      interruptions: z.optional(z.int()),
+    }),
+  ),
   /** How often each kind of fault took effect. */
   faults: z.optional(z.readonly(z.array(z.object({ name: z.string(), count: z.int() })))),
   /** For each takeover that probes saw: the time from the loss of the nodes until every key was served. */

@@ -14,6 +14,7 @@ import { majorityOf } from "../base/quorum.js";
 import { formatCount, formatDuration, formatList, formatNumber } from "../base/text.js";
 import type { FaultEvent } from "../history/event.js";
 import type { History } from "../history/operation.js";
+import { countInterruptedCatchUps, countSilences } from "./interruptions.js";
 import {
   findFailoverMs,
   findTakeover,
@@ -328,6 +329,8 @@ export function countSituations(history: History): Reached | null {
     outages: dropOverlaps(observed.outages).length,
     restarts: killed.length + countQuickRestarts(history),
     holds: history.run!.filter(({ f }) => f === "held").length,
+    silences: countSilences(history),
+    interruptions: countInterruptedCatchUps(history, observed.outages),
   };
   const takeovers = dropOverlaps(observed.outages).filter(hasFailedOver);
   return {
@@ -420,7 +423,7 @@ export function sumReached(runs: readonly (Reached | null)[]): Reached | null {
     };
   });
 
-  const sum = (name: "outages" | "restarts" | "holds"): number =>
+  const sum = (name: keyof NonNullable<Reached["totals"]>): number =>
     sumBy(all, ({ totals }) => totals?.[name] ?? 0);
   const faults = new Map<string, number>();
   for (const { name, count } of all.flatMap((run) => run.faults ?? [])) {
@@ -428,7 +431,13 @@ export function sumReached(runs: readonly (Reached | null)[]): Reached | null {
   }
   return {
     situations,
-    totals: { outages: sum("outages"), restarts: sum("restarts"), holds: sum("holds") },
+    totals: {
+      outages: sum("outages"),
+      restarts: sum("restarts"),
+      holds: sum("holds"),
+      silences: sum("silences"),
+      interruptions: sum("interruptions"),
+    },
     faults: [...faults].map(([name, count]) => ({ name, count })),
     takeoversMs: all.flatMap(({ takeoversMs = [] }) => takeoversMs),
     restartsMs: all.flatMap(({ restartsMs = [] }) => restartsMs),
@@ -469,6 +478,8 @@ export function describeReached({ totals, slowRecoveriesMs: slow }: Reached): st
   const hasOnlyRestarts = totals.outages === 0 && totals.restarts > 0;
   const parts = hasOnlyRestarts ? [] : [formatCount(totals.outages, "outage")];
   if (totals.restarts > 0) parts.push(formatCount(totals.restarts, "restart"));
+  if (totals.silences) parts.push(formatCount(totals.silences, "silent failure"));
+  if (totals.interruptions) parts.push(formatCount(totals.interruptions, "interrupted catch-up"));
   if (totals.holds > 0) parts.push(`${formatCount(totals.holds, "cut")} between two messages`);
   if (slow !== undefined) {
     const longest = formatDuration(Math.max(...slow));

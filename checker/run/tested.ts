@@ -345,7 +345,7 @@ function explainFewAnswers(history: History, outcomes: Outcomes): readonly strin
 }
 
 /** Faults that test durability. */
-const CRASHES: ReadonlySet<string> = new Set(["kill", "damage"]);
+const CRASHES: ReadonlySet<string> = new Set(["kill", "damage", "new-address"]);
 
 /**
  * Gives a reason if writes were tried before the last crash and none succeeded, because a crash can

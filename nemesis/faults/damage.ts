@@ -19,6 +19,8 @@ import {
   unsupported,
   waitForAll,
 } from "../inject/injection-context.js";
+import { DOWN } from "../inject/node-fault.js";
+import { addSilences, readSilences } from "../inject/silence-evidence.js";
 import { createDraw, pickOne, shuffle } from "../schedule/draw.js";
 import { type Draws, numberParam, wordParam } from "../schedule/fault-params.js";
 import { minorityOf } from "../schedule/grudge.js";
@@ -27,6 +29,7 @@ import { NODES, parseNodes } from "../schedule/target-fields.js";
 import type {
   Damage,
   DamageResult,
+  FaultEvidence,
   InjectionResult,
   NodeName,
   NodeSelector,
@@ -205,13 +208,20 @@ async function changeFiles(
 
   // Two faults may have waited for the same restart, and must not change its files at once.
   const targets = selected.targets.filter(
-    (target) => !context.nodeFault(target).isRequested("killed"),
+    (target) => !DOWN.some((state) => context.nodeFault(target).isRequested(state)),
   );
   if (targets.length === 0) return unsupported("another fault has just killed its nodes");
 
   if (record.damage?.kind === "torn") await awaitHeldSync(context, targets);
 
-  const value = { ...describeTargets({ ...selected, targets }), ...record };
+  // A machine without power closes no connection.
+  const cutsPower = record.damage !== undefined && isPowerFailure(record.damage);
+  const silent = cutsPower && targets.every((target) => target.vanish !== undefined);
+  const value = {
+    ...describeTargets({ ...selected, targets }),
+    ...record,
+    ...(silent && { silent }),
+  };
   begin(value);
 
   const reference = Symbol(method);
@@ -220,7 +230,7 @@ async function changeFiles(
   const changed: ChangedNode[] = [];
   const changeNode = async (target: Target): Promise<void> => {
     const state = context.nodeFault(target);
-    await state.acquire(reference, "killed");
+    await state.acquire(reference, silent ? "vanished" : "killed");
 
     target.allowExit?.(NOT_CHANGED, Infinity);
     const result = await context.withTimeout(`${method} of ${target.name}`, change(target));
@@ -228,7 +238,7 @@ async function changeFiles(
 
     // A database must survive a power failure. It may refuse to work without data that it had
     // synced.
-    if (result.description !== null && !(record.damage && isPowerFailure(record.damage))) {
+    if (result.description !== null && !cutsPower) {
       target.allowExit?.(`its files were ${method === "wipe" ? "deleted" : "damaged"}`, Infinity);
     }
 
@@ -244,7 +254,7 @@ async function changeFiles(
     return unsupported(`nothing to ${method}`);
   }
 
-  const untested = changed.flatMap((node) => node.untested ?? []);
+  const silences = readSilences(targets);
   return {
     kind: "done",
     value,
@@ -256,23 +266,29 @@ async function changeFiles(
       }
       await release();
     },
-    evidence: async () => ({
-      // A node that keeps everything can make up for the loss of the others. But a node may have
-      // had no reason to write, so it is enough that one of them had something to lose.
-      effective:
-        changed.every(
-          ({ description, isUnfollowed, hasKeptData }) =>
-            description !== null && !isUnfollowed && !hasKeptData,
-        ) && changed.some(({ isIdle }) => !isIdle),
-      ...(untested.length > 0 && { untested }),
-      evidence: changed
-        .map(({ target, description, startError }) => {
-          const result = `${target.name}: ${description ?? "nothing to change"}`;
-          return startError === null
-            ? `${result}, restarted with the remaining data`
-            : `${result}, did not start: ${startError}`;
-        })
-        .join("; "),
-    }),
+    evidence: async () =>
+      cutsPower ? addSilences(describeChanges(changed), silences) : describeChanges(changed),
+  };
+}
+
+function describeChanges(changed: readonly ChangedNode[]): FaultEvidence {
+  const untested = changed.flatMap((node) => node.untested ?? []);
+  return {
+    // A node that keeps everything can make up for the loss of the others. But a node may have
+    // had no reason to write, so it is enough that one of them had something to lose.
+    effective:
+      changed.every(
+        ({ description, isUnfollowed, hasKeptData }) =>
+          description !== null && !isUnfollowed && !hasKeptData,
+      ) && changed.some(({ isIdle }) => !isIdle),
+    ...(untested.length > 0 && { untested }),
+    evidence: changed
+      .map(({ target, description, startError }) => {
+        const result = `${target.name}: ${description ?? "nothing to change"}`;
+        return startError === null
+          ? `${result}, restarted with the remaining data`
+          : `${result}, did not start: ${startError}`;
+      })
+      .join("; "),
   };
 }

@@ -3,8 +3,9 @@
 import * as z from "zod";
 import { formatNumber } from "../../checker/base/text.js";
 import { explainUnsupportedValue, type FaultDefinition, formatShare } from "../fault-definition.js";
-import type { FaultLimits } from "../fault-support.js";
+import { describeLimits, type FaultLimits } from "../fault-support.js";
 import { breakLinks, type Count } from "../inject/break-links.js";
+import { holdCatchUps } from "../inject/catch-ups.js";
 import { unsupported } from "../inject/injection-context.js";
 import { interpolate } from "../schedule/draw.js";
 import { drawLinks } from "../schedule/draw-targets.js";
@@ -16,8 +17,14 @@ import {
   wordParam,
 } from "../schedule/fault-params.js";
 import { parseNumber, parseTime } from "../schedule/statement-values.js";
-import { LINKS, parseLinks } from "../schedule/target-fields.js";
-import { CLIENTS, DISTRIBUTIONS, type LinkName, type Network } from "../system.js";
+import { areClients, LINKS, parseLinks } from "../schedule/target-fields.js";
+import {
+  CLIENTS,
+  DISTRIBUTIONS,
+  type InjectionResult,
+  type LinkName,
+  type Network,
+} from "../system.js";
 
 interface LinkFault<F extends z.ZodRawShape>
   extends Pick<
@@ -86,17 +93,32 @@ const explainUnshapedClients = (
 const LATENCY = numberParam("delay.latency", [5, 200], { unit: "ms" });
 const DISTRIBUTION = wordParam("delay.distributions", DISTRIBUTIONS, ["uniform"]);
 
-export const DELAY = defineLinkFault({
+export const NO_CATCH_UPS =
+  "no way to hold a catch-up: kvtest does not carry the bytes between these nodes";
+
+function explainUnheldCatchUp(
+  { holdsCatchUps }: FaultLimits,
+  { links, catchUpBytes }: { readonly links: readonly LinkName[]; readonly catchUpBytes?: number },
+): string | null {
+  if (catchUpBytes === undefined) return null;
+  if (holdsCatchUps !== true) return NO_CATCH_UPS;
+  const hasClients = links.some(({ from, to }) => areClients(from) || areClients(to));
+  return hasClients ? "a catch-up takes only links between nodes" : null;
+}
+
+const PLAIN_DELAY = defineLinkFault({
   fields: {
     links: LINKS,
     latencyMs: LATENCY.schema,
     jitterMs: MILLISECONDS.exactOptional(),
     distribution: DISTRIBUTION.schema.exactOptional(),
+    catchUpBytes: z.int("a number of bytes").positive("a number of bytes").exactOptional(),
   },
   words: {
     latency: (text) => ({ latencyMs: parseTime(text) }),
     jitter: (text) => ({ jitterMs: parseTime(text) }),
     distribution: (distribution) => ({ distribution }),
+    "catch-up": (text) => ({ catchUpBytes: parseNumber(text) }),
   },
   params: [LATENCY, DISTRIBUTION],
   draw: (draws) => {
@@ -113,6 +135,7 @@ export const DELAY = defineLinkFault({
   method: "delay",
   findUnsupportedOption: (limits, fault) =>
     explainUnshapedClients(limits, fault) ??
+    explainUnheldCatchUp(limits, fault) ??
     explainUnsupportedValue(
       "delay distribution",
       fault.distribution ?? "uniform",
@@ -129,12 +152,26 @@ export const DELAY = defineLinkFault({
       },
     ),
   counts: [["delayedBytes", "bytes delayed"]],
-  describe: ({ latencyMs, jitterMs = 0, distribution = "uniform" }, links) => {
+  describe: ({ latencyMs, jitterMs = 0, distribution = "uniform", catchUpBytes }, links) => {
     const jitter = jitterMs === 0 ? "" : ` ± ${jitterMs}`;
     const shape = distribution === "uniform" ? "" : ` (${distribution})`;
-    return `${links} delayed by ${latencyMs}${jitter} ms${shape}`;
+    const hold = catchUpBytes ? `, a catch-up held after ${formatNumber(catchUpBytes)} bytes` : "";
+    return `${links} delayed by ${latencyMs}${jitter} ms${shape}${hold}`;
   },
 });
+
+/** With `catchUpBytes`, a link also stops in the middle of a catch-up, so that another fault can interrupt it. */
+export const DELAY: typeof PLAIN_DELAY = {
+  ...PLAIN_DELAY,
+  inject: async (context, fault, begin) => {
+    const { links, catchUpBytes: bytes } = fault;
+    const inject = (): Promise<InjectionResult> => PLAIN_DELAY.inject(context, fault, begin);
+    if (bytes === undefined) return inject();
+
+    const why = explainUnheldCatchUp(describeLimits(context.system), fault);
+    return why === null ? holdCatchUps(context, { links, bytes }, inject) : unsupported(why);
+  },
+};
 
 const BYTES = numberParam("bandwidth.bytes", [1_000, 100_000], { min: 1, unit: "bytes a second" });
 

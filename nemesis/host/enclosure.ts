@@ -14,7 +14,7 @@
  */
 
 import { once } from "node:events";
-import { statSync } from "node:fs";
+import { existsSync, readFileSync, statSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { text as readAll } from "node:stream/consumers";
 import type { ResultPromise } from "execa";
@@ -47,6 +47,9 @@ export interface EnclosureOptions {
 /** Ubuntu has GNU's program under another name. Its own may turn a signal into an exit code. */
 export const TIMEOUT_PROGRAM = '"$(command -v gnutimeout || echo timeout)"';
 
+/** The descriptor with which the init process of a sandbox keeps its /etc/hosts open. */
+const HOSTS_DESCRIPTOR = 4;
+
 /**
  * Sets up a sandbox, and becomes its init process. The arguments are the host name, lines of
  * /etc/hosts, and three paths that programs will know as /etc/hosts, /proc and /dev/shm. The last
@@ -55,7 +58,7 @@ export const TIMEOUT_PROGRAM = '"$(command -v gnutimeout || echo timeout)"';
 const SET_UP = `
 read -r pid _ </proc/self/stat
 mount -n -t proc proc /proc
-if { hostname "$1" || echo "$1" >/proc/sys/kernel/hostname; } 2>/dev/null; then ${addHosts('"${2:-127.0.0.1 $1}"', '"$3"')}; fi
+if { hostname "$1" || echo "$1" >/proc/sys/kernel/hostname; } 2>/dev/null; then ${addHosts('"${2:-127.0.0.1 $1}"', '"$3"', true)}; fi
 [ -z "$4" ] || mount -n --no-canonicalize --bind /proc "$4"
 [ -z "$5" ] || mount -n --no-canonicalize -t tmpfs -o nosuid kvtest "$5"
 echo "$pid"
@@ -87,12 +90,14 @@ exec "$timeout" --foreground 0 sh -c 'echo >&3; exec "$@" 3>&-' kvtest-sandbox "
 
 /**
  * Shell commands that add lines to /etc/hosts in this mount namespace, without a file that could be
- * left behind. `target` is where the result is mounted.
+ * left behind. `target` is where the result is mounted. With `keepsOpen`, the shell can still change it
+ * through `HOSTS_DESCRIPTOR`.
  */
-export function addHosts(lines: string, target = "/etc/hosts"): string {
+export function addHosts(lines: string, target = "/etc/hosts", keepsOpen = false): string {
+  const open = keepsOpen ? `exec ${HOSTS_DESCRIPTOR}>>/sys/hosts; ` : "";
   return (
     `if [ -f ${target} ]; then mount -n -t tmpfs kvtest /sys; (umask 022; echo ${lines} | cat - /etc/hosts >/sys/hosts); ` +
-    `mount -n --bind -o ro /sys/hosts ${target}; umount -n /sys; fi`
+    `mount -n --bind -o ro /sys/hosts ${target}; ${open}umount -n --lazy /sys; fi`
   );
 }
 
@@ -102,12 +107,15 @@ export class Enclosure {
   readonly keeper: ProcessId;
   readonly #child: ResultPromise;
   readonly #identity: string;
+  /** The lines that /etc/hosts has now. */
+  #hosts: string | undefined;
 
   private constructor(options: EnclosureOptions, child: ResultPromise, keeper: ProcessId) {
     this.options = options;
     this.keeper = keeper;
     this.#child = child;
     this.#identity = identify(options);
+    this.#hosts = options.sandbox?.hosts;
   }
 
   /** @throws if this machine does not allow it */
@@ -132,8 +140,27 @@ export class Enclosure {
 
   /** Whether programs with these options can still start here. */
   fits(options: EnclosureOptions): boolean {
-    const { exitCode, signalCode } = this.#child;
-    return exitCode === null && signalCode === null && identify(options) === this.#identity;
+    return this.#isOpen && identify(options) === this.#identity;
+  }
+
+  /**
+   * Replaces the lines that were added to /etc/hosts. Programs may be reading it, so it is written over
+   * and never emptied.
+   */
+  replaceHosts(hosts: string): void {
+    if (hosts === this.#hosts) return;
+
+    // A sandbox has no file of its own if its image or this machine has none.
+    const path = `/proc/${this.keeper.pid}/fd/${HOSTS_DESCRIPTOR}`;
+    if (this.#hosts === undefined || !this.#isOpen || !existsSync(path)) return;
+
+    const old = readFileSync(path, "utf8");
+    writeFileSync(path, old.replace(this.#hosts, hosts).padEnd(old.length, "\n"), { flag: "r+" });
+    this.#hosts = hosts;
+  }
+
+  get #isOpen(): boolean {
+    return this.#child.exitCode === null && this.#child.signalCode === null;
   }
 
   /** Whether the kernel knows of no program in the sandbox. */

@@ -34,7 +34,12 @@ export async function listSockets(
 export interface TableEntry extends SocketInfo {
   /** The inode is 0 if the connection was closed, and the kernel remembers it for a minute. */
   readonly inode: number;
+  /** Whether it is a TCP socket that was closed, and whose close has not been acknowledged. */
+  readonly isClosing: boolean;
 }
+
+/** FIN_WAIT1, LAST_ACK and CLOSING, as /proc writes them. */
+const CLOSING_STATES = ["04", "09", "0B"];
 
 /** All sockets in the network namespace of a process. Empty without /proc. */
 export function readSocketTable(
@@ -97,13 +102,14 @@ const readNetFile = (pid: number, name: string): Promise<string> =>
   readFile(`/proc/${pid}/net/${name}`, "utf8").catch(() => "");
 
 function parseSocket(protocol: SocketInfo["protocol"], line: string): TableEntry {
-  const [, local = "", remote = "", , , , , , , inode = ""] = line.trim().split(/\s+/);
+  const [, local = "", remote = "", state = "", , , , , , inode = ""] = line.trim().split(/\s+/);
   const other = parseHexAddress(remote);
   return {
     protocol,
     local: parseHexAddress(local),
     remote: other.port === 0 ? null : other,
     inode: Number(inode),
+    isClosing: CLOSING_STATES.includes(state),
   };
 }
 

@@ -9,6 +9,7 @@ import {
   type TimedFault,
 } from "../fault.js";
 import { describeLimits, type FaultSupport } from "../fault-support.js";
+import { NO_CATCH_UPS } from "../faults/links.js";
 import type { FaultParams } from "../schedule/fault-params.js";
 import type { System } from "../system.js";
 
@@ -42,6 +43,7 @@ export function explainUnsupported(
 ): string | null {
   const needsLeader = after === "election" || ("who" in fault && fault.who === "leader");
   if (needsLeader && !support.hasLeader) return "the system does not report its leader";
+  if (after === "catch-up" && support.holdsCatchUps !== true) return NO_CATCH_UPS;
   if (BUILT_IN_KINDS.some((kind) => kind === fault.f) && !support.kinds.includes(fault.f)) {
     return support.reasons?.[fault.f] ?? explainMissingKind(fault.f, support.kinds);
   }

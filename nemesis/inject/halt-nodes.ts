@@ -10,6 +10,7 @@ import {
   type InjectionContext,
 } from "./injection-context.js";
 import { type NodeFault, type ObservedState, waitForState } from "./node-fault.js";
+import { addSilences, readSilences } from "./silence-evidence.js";
 
 /**
  * The method that causes each state, the one that reverts it, and the process state that proves it.
@@ -18,6 +19,7 @@ const STATES = {
   paused: ["pause", "resume", "stopped"],
   terminated: ["terminate", "start", "gone"],
   killed: ["kill", "start", "gone"],
+  vanished: ["vanish", "start", "gone"],
 } as const;
 
 /** Why a node cannot be brought into the state and back; null if it can. */
@@ -30,15 +32,19 @@ export function explainUnusable(target: Target, state: NodeFault): string | null
   );
 }
 
+interface Halt {
+  readonly state: NodeFault;
+  readonly record?: JsonObject;
+  readonly flap?: Flap;
+  /** Called once the nodes are in the state. If it fails, so does the fault. */
+  readonly whileDown?: (targets: readonly Target[]) => Promise<void>;
+}
+
 /** Pauses, terminates or kills the nodes, and brings them back when the fault is undone. */
 export async function haltNodes(
   context: InjectionContext,
   who: NodeSelector,
-  {
-    state,
-    record,
-    flap,
-  }: { readonly state: NodeFault; readonly record?: JsonObject; readonly flap?: Flap },
+  { state, record, flap, whileDown }: Halt,
   begin: Begin,
 ): Promise<InjectionResult> {
   const selected = await context.selectTargets(who, (target) => explainUnusable(target, state), {
@@ -55,6 +61,8 @@ export async function haltNodes(
   const observed = await Promise.all(
     targets.map((target) => waitForState(target, STATES[state][2], context.time).catch(() => null)),
   );
+  const silences = state === "vanished" ? readSilences(targets) : null;
+  if (whileDown !== undefined) await context.applyOrRevert(whileDown(targets), applied.undo);
   if (flap !== undefined) applied.flap(flap);
 
   let after: readonly (string | null)[] = [];
@@ -67,7 +75,8 @@ export async function haltNodes(
     },
     evidence: async () => {
       const { effective, evidence } = proveStates(targets, observed, after);
-      return { effective, evidence: evidence + applied.describeFlapping() };
+      const ofStates = { effective, evidence: evidence + applied.describeFlapping() };
+      return silences === null ? ofStates : addSilences(ofStates, silences);
     },
   };
 }

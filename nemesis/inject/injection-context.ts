@@ -12,6 +12,7 @@ import type { UndoJournal } from "../host/undo-journal.js";
 import type {
   FaultDetails,
   InjectionResult,
+  LinkName,
   NodeName,
   NodeSelector,
   System,
@@ -19,7 +20,7 @@ import type {
 } from "../system.js";
 import { REAL_TIME, type Time } from "../time.js";
 import { poll, withTimeout } from "../timeout.js";
-import { createNodeFault, type NodeFault, waitForState } from "./node-fault.js";
+import { createNodeFault, DOWN, type NodeFault, waitForState } from "./node-fault.js";
 import { Repeater, type RepeatStep } from "./repeat.js";
 import { SharedFault } from "./shared-fault.js";
 
@@ -91,6 +92,8 @@ export class InjectionContext {
   runningAction: string | null = null;
   /** The name of each action whose undo is still to come, by its node. */
   readonly openActions = new Map<NodeName, string>();
+  /** The links that hold a catch-up which no fault has interrupted yet. */
+  readonly heldCatchUps = new Set<LinkName>();
   readonly #leaderTimeoutMs: number;
   readonly #nodes = new Map<NodeName, SharedFault<NodeFault>>();
   readonly #sharedFaults = new Map<string, SharedFault<unknown>>();
@@ -244,7 +247,7 @@ export class InjectionContext {
   async #explainGone(target: Target, prolongs?: NodeFault): Promise<string | null> {
     const node = this.nodeFault(target);
     if (prolongs !== undefined && node.isRequested(prolongs)) return null;
-    if (node.isRequested("killed") || node.isRequested("terminated")) {
+    if (DOWN.some((state) => node.isRequested(state))) {
       return `${target.name} is down already`;
     }
 

@@ -9,7 +9,7 @@
 import { errorMessage } from "../../checker/base/text.js";
 import { definitionOf, type Fault } from "../fault.js";
 import { NO_UNDO_JOURNAL } from "../host/undo-journal.js";
-import type { InjectionResult, System } from "../system.js";
+import type { InjectionResult, LinkName, NodeName, System } from "../system.js";
 import { type Begin, InjectionContext, type InjectorOptions } from "./injection-context.js";
 
 export type { InjectorOptions };
@@ -43,6 +43,24 @@ export class Injector {
     } catch (error) {
       return { kind: "failed", why: errorMessage(error) };
     }
+  }
+
+  /** Whether a delay holds a catch-up that no fault has interrupted yet. */
+  get holdsCatchUp(): boolean {
+    return this.#context.heldCatchUps.size > 0;
+  }
+
+  /**
+   * Returns the link of a held catch-up that ends because these nodes are taken away, or null if there
+   * is none. Each catch-up is returned once.
+   */
+  interruptCatchUp(nodes: readonly NodeName[]): LinkName | null {
+    const { heldCatchUps } = this.#context;
+    const link = [...heldCatchUps].find(
+      ({ from, to }) => nodes.includes(from) || nodes.includes(to),
+    );
+    if (link !== undefined) heldCatchUps.delete(link);
+    return link ?? null;
   }
 
   /**

@@ -1,6 +1,6 @@
 /**
- * The fault of a node, shared by all faults that want it paused, terminated (SIGTERM) or killed.
- * "Down" wins over "paused": a node that should be both is paused again after its restart.
+ * The fault of a node, shared by all faults that want it paused, terminated (SIGTERM), killed, or
+ * killed in silence. "Down" wins over "paused": a node that should be both is paused again after its restart.
  */
 
 import { recordStops } from "../host/signal.js";
@@ -10,7 +10,7 @@ import { REAL_TIME, type Time } from "../time.js";
 import { poll, withTimeout } from "../timeout.js";
 import { type PreviousState, SharedFault } from "./shared-fault.js";
 
-export type NodeFault = "paused" | "terminated" | "killed";
+export type NodeFault = "paused" | "terminated" | "killed" | "vanished";
 
 /**
  * How long a signal may take to show in the process state. A process in uninterruptible sleep
@@ -30,7 +30,9 @@ export function createNodeFault(
   target: Target,
   { operationTimeoutMs, journal }: NodeFaultOptions,
 ): SharedFault<NodeFault> {
-  const run = (name: "kill" | "terminate" | "start" | "pause" | "resume"): Promise<void> => {
+  const run = (
+    name: "kill" | "vanish" | "terminate" | "start" | "pause" | "resume",
+  ): Promise<void> => {
     const operation = target[name]?.bind(target);
     if (operation === undefined) throw new Error(`${target.name} does not support "${name}"`);
     return withTimeout(operationTimeoutMs, `${name} of ${target.name}`, operation());
@@ -45,13 +47,13 @@ export function createNodeFault(
   return new SharedFault<NodeFault>({
     select: (values) => DOWN.find((down) => values.includes(down)) ?? values[0] ?? null,
     async apply(value, before) {
-      if (value === "killed" || value === "terminated") {
+      if (value !== null && value !== "paused") {
         if (before.isKnown && isDown(before.value)) return;
         // A stopped process would handle SIGTERM only after it is continued.
         if (value === "terminated" && (await findCurrentFault(target, before)) === "paused") {
           await run("resume");
         }
-        await run(value === "killed" ? "kill" : "terminate");
+        await run(METHODS[value]);
         stops.end();
         return;
       }
@@ -65,8 +67,9 @@ export function createNodeFault(
   });
 }
 
-/** The states in which a node is down. If faults ask for both, the first wins. */
-const DOWN = ["killed", "terminated"] as const;
+/** The states in which a node is down. If faults ask for several, the first wins. */
+export const DOWN = ["vanished", "killed", "terminated"] as const;
+const METHODS = { vanished: "vanish", killed: "kill", terminated: "terminate" } as const;
 const isDown = (value: NodeFault | null): boolean => DOWN.some((down) => down === value);
 
 /** The node's current fault. Asks the node itself only if an earlier operation failed. */

@@ -1,7 +1,9 @@
 /**
- * The NAT rules of nodes in network namespaces. They have two purposes.
+ * The NAT rules of nodes in network namespaces. They have three purposes.
  *
  * With links, all TCP connections between nodes are redirected to the links.
+ *
+ * The clients reach a node at its first address, also after it has got another.
  *
  * With `ports`, programs that expect to share 127.0.0.1 with the other nodes keep working, for TCP:
  * - A listener on 127.0.0.1 is also reached at the address of its node, and the other way round.
@@ -18,8 +20,9 @@ import type { InterceptedNode, Links } from "./relay.js";
 
 interface AddressTranslationOptions {
   readonly nodes: readonly InterceptedNode[];
-  /** The address of the clients, or null if the rules of their namespace must not be changed. */
-  readonly clientsHost: string | null;
+  readonly clientsHost: string;
+  /** Whether the rules of the clients' namespace may be changed. */
+  readonly isPrivate: boolean;
   /** The port of each node. */
   readonly ports: readonly number[] | null;
   readonly links: Pick<Links, "address"> | null;
@@ -47,7 +50,8 @@ const WATCH_MS = 5_000;
 let tables = 0;
 
 export class AddressTranslation {
-  readonly #options: AddressTranslationOptions;
+  #options: AddressTranslationOptions;
+  readonly #firstHosts: ReadonlyMap<NodeName, string>;
   readonly #table = `ip kvtest_nat${++tables}`;
   /** For each node and port, the addresses at which the node has been seen listening. */
   readonly #listeners = new Map<NodeName, Map<number, Set<string>>>();
@@ -63,6 +67,7 @@ export class AddressTranslation {
 
   constructor(options: AddressTranslationOptions) {
     this.#options = options;
+    this.#firstHosts = new Map(options.nodes.map(({ name, host }) => [name, host]));
     for (const { name } of options.nodes) this.#listeners.set(name, new Map());
     this.#routed = this.#listOwnedPorts();
   }
@@ -70,6 +75,20 @@ export class AddressTranslation {
   async open(): Promise<void> {
     // Without rules the kernel does not track connections, which is faster.
     if (this.#options.ports !== null || this.#options.links !== null) await this.#update();
+  }
+
+  /** Adapts the rules to the new address of a node. It is expected to listen there as it did at the old one. */
+  async setHost(name: NodeName, host: string): Promise<void> {
+    const { nodes } = this.#options;
+    const old = nodes.find((node) => node.name === name)!;
+    for (const hosts of this.#listeners.get(name)!.values()) {
+      if (hosts.delete(old.host)) hosts.add(host);
+    }
+
+    const moved = { ...old, host };
+    this.#options = { ...this.#options, nodes: nodes.with(nodes.indexOf(old), moved) };
+    this.#routed = this.#routed.map(([port, owner]) => [port, owner === old ? moved : owner]);
+    await this.#update();
   }
 
   /** Adapts the rules to the listeners that the node opens from now on. */
@@ -129,15 +148,17 @@ export class AddressTranslation {
    * owner of a port gets its rule before anyone is led to that port.
    */
   #update(): Promise<unknown> {
-    const { nodes, clientsHost, ports, nft } = this.#options;
+    const { clientsHost, isPrivate, ports, nft } = this.#options;
     const load = async (end: NodeName, rules: string): Promise<void> => {
       if (this.#loaded.get(end) === rules) return;
       await nft(end, rules);
       this.#loaded.set(end, rules);
     };
     const loadAll = (owned: OwnedPorts): Promise<unknown> => {
-      const loads = nodes.map((node) => load(node.name, this.#formatNodeRules(node, owned)));
-      if (clientsHost !== null && ports !== null) {
+      const loads = this.#options.nodes.map((node) =>
+        load(node.name, this.#formatNodeRules(node, owned)),
+      );
+      if (isPrivate && ports !== null) {
         loads.push(load(CLIENTS, this.#formatClientRules(clientsHost)));
       }
       return Promise.all(loads);
@@ -154,7 +175,7 @@ export class AddressTranslation {
   }
 
   #formatNodeRules({ name, host }: InterceptedNode, owned: OwnedPorts): string {
-    const { nodes, links } = this.#options;
+    const { nodes, links, clientsHost } = this.#options;
     const relayed = links === null ? [] : nodes.filter((other) => other.name !== name);
     const reach = (other: InterceptedNode): string =>
       links === null ? other.host : `${other.alias}:${links.address(name, other.name).port}`;
@@ -163,12 +184,17 @@ export class AddressTranslation {
       [...this.#expectListeners(name)].flatMap(([port, hosts]) =>
         hosts.has(at) && !hosts.has(notAt) && !hosts.has(ANY_HOST) ? [port] : [],
       );
-    const inwards = listOnlyAt(LOOPBACK, host).map(
-      (port) => `ip daddr ${host} tcp dport ${port} dnat to ${LOOPBACK}`,
-    );
+    const leadInwards = (match: string): readonly string[] =>
+      listOnlyAt(LOOPBACK, host).map((port) => `${match} tcp dport ${port} dnat to ${LOOPBACK}`);
+    const inwards = leadInwards(`ip daddr ${host}`);
+
+    const firstHost = this.#firstHosts.get(name)!;
+    const ofClients = `ip saddr ${clientsHost} ip daddr ${firstHost}`;
+    const following =
+      host === firstHost ? [] : [...leadInwards(ofClients), `${ofClients} dnat to ${host}`];
 
     return this.#formatTable(host, {
-      prerouting: inwards,
+      prerouting: [...inwards, ...following],
       input: [
         `ip daddr ${LOOPBACK} snat to ${LOOPBACK}`,
         ...owned

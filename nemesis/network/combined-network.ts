@@ -67,6 +67,7 @@ export function combineNetworks(
     delay: (...args) => links.delay(...args),
     bandwidth: (...args) => links.bandwidth(...args),
     holdAfter: (limit) => links.holdAfter(limit),
+    holdCatchUp: (...args) => links.holdCatchUp(...args),
     async counters(wanted) {
       const ofRelay = ["delayedBytes", "throttledBytes"];
       if (wanted?.includes("passedBytes") && !usesUdp()) ofRelay.push("passedBytes");

@@ -85,9 +85,14 @@ export class Connection implements LinkObserver {
   resetBoth(link: Link): void {
     if (this.#dialler.destroyed) return;
     link.count.resetConnections += 1;
+    this.reset();
+  }
+
+  /** Resets both endpoints. What is on its way between them is lost. */
+  reset(): void {
     this.#forward.discard();
     this.#backward?.discard();
-    this.#dialler.reset();
+    if (!this.#dialler.destroyed) this.#dialler.reset();
     if (this.#node !== null && !this.#node.destroyed) this.#node.reset();
   }
 

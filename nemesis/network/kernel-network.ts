@@ -106,6 +106,11 @@ export class KernelNetwork implements Network {
     );
   }
 
+  /** Loads the rules again, after `match` has changed. */
+  async reload(): Promise<void> {
+    await Promise.all(this.#options.nodes.map((node) => this.#update(CLIENTS, node)));
+  }
+
   async cut(from: NodeName, to: NodeName, mode: CutMode = "drop"): Promise<void> {
     this.#link(from, to).cut = mode;
     await this.#update(from, to);

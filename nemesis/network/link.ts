@@ -1,6 +1,7 @@
 /** One directed link: its active faults and its counters. */
 
 import type { CutMode, LinkCounters, LinkDelay, NodeName, PacketEffects } from "../system.js";
+import type { CatchUpLimit } from "./catch-up-limit.js";
 import { sampleDelayMs } from "./latency.js";
 
 /** Active faults of a link; null means inactive. */
@@ -41,7 +42,7 @@ export class Link {
   readonly to: NodeName;
   readonly count = zeroCounters();
   /**
-   * Only `set` and `stop` write `state` and the three flags below. They are plain fields, because they are
+   * Only the methods write `state` and the three flags below. They are plain fields, because they are
    * read for every chunk.
    */
   state: LinkState = NO_FAULTS;
@@ -55,6 +56,11 @@ export class Link {
   #freeAtMs = 0;
   /** Whether all messages between nodes are held, whatever the state is. */
   #isStopped = false;
+  /** The limit of a catch-up, and what to call when it is reached or removed. */
+  #catchUp: { readonly limit: CatchUpLimit; readonly resolve: (isHeld: boolean) => void } | null =
+    null;
+  /** Whether that limit is reached. */
+  holdsCatchUp = false;
   /** Called after each chunk that has passed. */
   onPassed: (() => void) | null = null;
   readonly #observers = new Set<LinkObserver>();
@@ -82,14 +88,38 @@ export class Link {
     this.isUnaffected = false;
   }
 
+  /** Implements `Network.holdCatchUp`. */
+  limitCatchUp(limit: CatchUpLimit | null): Promise<boolean> {
+    this.#catchUp?.resolve(false);
+    return new Promise((resolve) => {
+      this.#catchUp = limit && { limit, resolve };
+      this.holdsCatchUp = false;
+      this.set({});
+      if (limit === null) resolve(false);
+    });
+  }
+
+  /** Returns how many of these bytes may be delivered. If those are not all, the link holds from now on. */
+  admit(bytes: number): number {
+    const admitted = this.#catchUp?.limit.admit(bytes) ?? bytes;
+    if (admitted < bytes) {
+      this.holdsCatchUp = true;
+      this.isHolding = true;
+      this.#catchUp!.resolve(true);
+    }
+    return admitted;
+  }
+
   set(change: Partial<LinkState>): void {
     const state = { ...this.state, ...change };
     this.state = state;
-    this.isHolding = state.cut === "drop" || state.cut === "hold" || this.#isStopped;
+    this.isHolding =
+      state.cut === "drop" || state.cut === "hold" || this.#isStopped || this.holdsCatchUp;
     this.isAltering = state.packet !== null;
     this.isUnaffected =
       !this.isHolding &&
       !this.isAltering &&
+      this.#catchUp === null &&
       state.latency === null &&
       state.bytesPerSecond === null;
     if (state.bytesPerSecond === null) this.#freeAtMs = 0;

@@ -12,7 +12,16 @@ if (parentPort === null) {
 export interface RemoteRelay
   extends Pick<
     Relay,
-    "addresses" | "set" | "setUpstream" | "holdAfter" | "counters" | "messages" | "close"
+    | "addresses"
+    | "set"
+    | "setUpstream"
+    | "setHost"
+    | "resetConnections"
+    | "holdAfter"
+    | "holdCatchUp"
+    | "counters"
+    | "messages"
+    | "close"
   > {
   open(options: LinksOptions): Promise<void>;
 }
@@ -26,6 +35,9 @@ parentPort.on("message", (port: MessagePort) => {
     set: (from, to, change) => relay.set(from, to, change),
     setUpstream: (node, upstream) => relay.setUpstream(node, upstream),
     holdAfter: (limit) => relay.holdAfter(limit),
+    holdCatchUp: (from, to, bytes) => relay.holdCatchUp(from, to, bytes),
+    resetConnections: (node) => relay.resetConnections(node),
+    setHost: (node, host) => relay.setHost(node, host),
     counters: () => relay.counters(),
     messages: (sinceMs) => relay.messages(sinceMs),
     close: () => relay.close(),

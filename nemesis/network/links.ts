@@ -101,6 +101,18 @@ class WorkerLinks extends LinkEffects implements Links {
     return this.#relay.holdAfter(limit);
   }
 
+  async holdCatchUp(from: NodeName, to: NodeName, bytes: number | null): Promise<boolean> {
+    return this.#relay.holdCatchUp(from, to, bytes);
+  }
+
+  async resetConnections(node: NodeName): Promise<void> {
+    await this.#relay.resetConnections(node);
+  }
+
+  async setHost(node: NodeName, host: string): Promise<void> {
+    await this.#relay.setHost(node, host);
+  }
+
   async counters(): Promise<readonly LinkCounters[]> {
     return this.#relay.counters();
   }

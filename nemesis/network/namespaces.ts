@@ -15,19 +15,27 @@
 
 import { once } from "node:events";
 import { networkInterfaces } from "node:os";
+import { range } from "es-toolkit";
 import { execa } from "execa";
 import { errorMessage } from "../../checker/base/text.js";
 import { findExecutable, quoteFailure, runSystemTool } from "../host/run-program.js";
 import { hasReceivedDatagrams } from "../host/sockets.js";
-import { CLIENTS, type Network, type NodeName } from "../system.js";
+import {
+  type AddressChange,
+  CLIENTS,
+  type Network,
+  type NodeName,
+  type SilenceCounts,
+} from "../system.js";
 import { AddressTranslation } from "./address-translation.js";
 import { combineNetworks } from "./combined-network.js";
 import { formatUserRules } from "./firewall.js";
 import { KernelNetwork } from "./kernel-network.js";
 import { openLinks } from "./links.js";
 import { openNftShell } from "./nft-shell.js";
-import type { Links } from "./relay.js";
+import type { InterceptedNode, Links } from "./relay.js";
 import { explainNoNetem } from "./shared-devices.js";
+import { Silences } from "./silence.js";
 import { NETEM_DISTRIBUTIONS } from "./traffic-control.js";
 
 export interface NamespacesOptions {
@@ -60,6 +68,18 @@ export interface Namespaces {
    */
   hostOf(node: NodeName): string;
   /**
+   * Gives a node that is down another address. The old one then leads nowhere, except that the clients
+   * reach each node at its first address for good.
+   */
+  changeAddress(node: NodeName): Promise<AddressChange>;
+  /**
+   * Calls `kill`, and keeps everybody from learning that the programs of the node have ended. It then
+   * neither sends nor receives until `endSilence`.
+   */
+  vanish(node: NodeName, kill: () => Promise<void>): Promise<SilenceCounts>;
+  /** Idempotent. */
+  endSilence(node: NodeName): Promise<void>;
+  /**
    * Arguments to put before a command to run it in the node's namespace. The process id stays the
    * same.
    */
@@ -83,6 +103,8 @@ export const NAMESPACE_PROGRAMS = ["unshare", "nsenter", "ip", "tc", "nft"];
  */
 const SUBNETS = 512;
 const NODES_MAX = 100;
+/** The last number of the address of the clients. */
+const CLIENTS_NUMBER = 254;
 const formatSubnet = (n: number): string => `198.${18 + Math.floor(n / 256)}.${n % 256}`;
 const subnetsInUse = new Set<string>();
 /** The number of networks that this process has opened, which goes into the names of devices. */
@@ -182,12 +204,7 @@ async function connectNodes(
   await batch(CLIENTS, ["link set lo up", ...layout.formatVethPairs()]);
   await Promise.all(nodes.map((node) => batch(node, layout.formatRoutes(node))));
 
-  const intercepted = nodes.map((name, i) => ({
-    name,
-    pid: pids[i]!,
-    host: layout.hostOf(name),
-    alias: layout.aliasOf(name),
-  }));
+  const intercepted = layout.listNodes();
   const needsLinks = distributions.some(
     (distribution) =>
       noNetem !== null || !NETEM_DISTRIBUTIONS.some((known) => known === distribution),
@@ -225,7 +242,8 @@ async function connectNodes(
   });
   const translation = new AddressTranslation({
     nodes: intercepted,
-    clientsHost: isPrivate ? layout.hostOf(CLIENTS) : null,
+    clientsHost: layout.hostOf(CLIENTS),
+    isPrivate,
     ports: loopbackPorts ?? null,
     links,
     nft,
@@ -233,12 +251,37 @@ async function connectNodes(
   onClose(() => translation.close());
   await Promise.all([kernel.open(), translation.open()]);
 
+  const silences = new Silences({
+    listNodes: () => layout.listNodes(),
+    subnet: `${subnet}.0/24`,
+    links,
+    nft,
+  });
+  const changeAddress = async (node: NodeName): Promise<AddressChange> => {
+    const from = layout.hostOf(node);
+    const commands = layout.changeAddress(node);
+    const to = layout.hostOf(node);
+    await Promise.all([...commands].map(([end, lines]) => batch(end, lines)));
+    await links?.setHost(node, to);
+    await Promise.all([kernel.reload(), silences.reload(), translation.setHost(node, to)]);
+    return { from, to };
+  };
+  // The routes of a node name its own address, so one changes at a time.
+  let changed: Promise<unknown> = Promise.resolve();
+
   return {
     faults:
       links === null
         ? kernel
         : combineNetworks(kernel, links, () => pids.some(hasReceivedDatagrams)),
     hostOf: (node) => layout.hostOf(node),
+    changeAddress: (node) => {
+      const change = changed.then(() => changeAddress(node));
+      changed = change.catch(() => undefined);
+      return change;
+    },
+    vanish: (node, kill) => silences.vanish(node, kill),
+    endSilence: (node) => silences.end(node),
     commandPrefix: (node) => layout.enter(node),
     links,
     watchListeners: (node) => translation.watchListeners(node),
@@ -290,6 +333,8 @@ class Layout {
   readonly #subnet: string;
   /** A process in the namespace of each node. */
   readonly #pids: readonly number[];
+  /** The last number of the address of each node that has changed it. */
+  readonly #moved = new Map<NodeName, number>();
   /** The beginning of the names of devices and tables in the namespace of the clients. */
   readonly prefix = `kvt${process.pid}${toLetter(opened / 26)}${toLetter(opened++)}`;
 
@@ -300,7 +345,48 @@ class Layout {
   }
 
   hostOf(end: NodeName): string {
-    return `${this.#subnet}.${end === CLIENTS ? 254 : this.#number(end)}`;
+    if (end === CLIENTS) return `${this.#subnet}.${CLIENTS_NUMBER}`;
+    return `${this.#subnet}.${this.#moved.get(end) ?? this.#number(end)}`;
+  }
+
+  listNodes(): readonly InterceptedNode[] {
+    return this.#nodes.map((name) => ({
+      name,
+      pid: this.#pidOf(name),
+      host: this.hostOf(name),
+      alias: this.aliasOf(name),
+    }));
+  }
+
+  /**
+   * Gives the node its next address, and returns the commands of ip that each namespace needs. Each node
+   * takes its own share of the free addresses in turn, so an old one never leads to another node.
+   */
+  changeAddress(node: NodeName): ReadonlyMap<NodeName, readonly string[]> {
+    const { length } = this.#nodes;
+    const own = range(1, CLIENTS_NUMBER)
+      .filter((number) => (number > NODES_MAX ? number - NODES_MAX : number) > length)
+      .filter((_, i) => i % length === this.#number(node) - 1);
+    if (own.length < 2) throw new Error(`${length} nodes leave no addresses to change to`);
+
+    const old = this.hostOf(node);
+    this.#moved.set(node, own[(own.indexOf(this.#moved.get(node) ?? 0) + 1) % own.length]!);
+    const host = this.hostOf(node);
+
+    const route = (end: NodeName, to: string): string =>
+      `route replace ${to} dev ${this.deviceOf(end, node)} src ${this.hostOf(end)}`;
+    const first = `${this.#subnet}.${this.#number(node)}`;
+    return new Map<NodeName, readonly string[]>([
+      ...this.#nodes.map((other) => [other, [route(other, `${host}/32`)]] as const),
+      [
+        node,
+        [`addr del ${old}/24 dev ${this.deviceOf(node, CLIENTS)}`, ...this.formatRoutes(node)],
+      ],
+      [
+        CLIENTS,
+        [route(CLIENTS, `${host}/32`), `${route(CLIENTS, `${first}/32 via ${host}`)} onlink`],
+      ],
+    ]);
   }
 
   /** The address in this process's namespace at which links stand in for the node. */
@@ -354,7 +440,7 @@ class Layout {
         .filter((other) => other !== node)
         .flatMap((other) => [
           `link set ${this.deviceOf(node, other)} up`,
-          `route add ${this.hostOf(other)}/32 dev ${this.deviceOf(node, other)} src ${host}`,
+          `route replace ${this.hostOf(other)}/32 dev ${this.deviceOf(node, other)} src ${host}`,
         ]),
     ];
   }

@@ -24,7 +24,7 @@ const SWAP_MAX_MS = 100;
 
 interface Waiting {
   /** The bytes to deliver, or null if this is an `ending` of the stream. */
-  readonly bytes: Buffer | null;
+  bytes: Buffer | null;
   readonly ending: "end" | "reset" | null;
   /** When to deliver it, or 0 for immediately. */
   dueMs: number;
@@ -209,11 +209,23 @@ export class Pipe implements LinkObserver {
         this.#timer = setTimeout(() => this.#flush(), Math.ceil(waitMs));
         break;
       }
+      if (item.bytes !== null && this.#deliverPart(sink, item, item.bytes)) break;
       delivered += 1;
       this.#queuedBytes -= costOf(item);
       this.#deliver(sink, item);
     }
     if (delivered > 0 && !this.#isDiscarding) this.#queue.splice(0, delivered);
+  }
+
+  /** If the link admits only a part of the bytes, delivers that, leaves the rest queued, and returns true. */
+  #deliverPart(sink: LinkEndpoint, item: Waiting, bytes: Buffer): boolean {
+    const admitted = this.#link.admit(bytes.length);
+    if (admitted === bytes.length) return false;
+
+    item.bytes = bytes.subarray(admitted);
+    this.#queuedBytes -= admitted;
+    if (admitted > 0) this.#deliver(sink, { ...item, bytes: bytes.subarray(0, admitted) });
+    return true;
   }
 
   #deliver(sink: LinkEndpoint, { bytes, ending }: Waiting): void {

@@ -17,6 +17,7 @@ import {
   type NodeName,
   type PassedMessages,
 } from "../system.js";
+import { CatchUpLimit } from "./catch-up-limit.js";
 import { Connection } from "./connection.js";
 import { Destinations } from "./destinations.js";
 import { LinkEffects } from "./effects.js";
@@ -91,6 +92,10 @@ export interface Links
    * between intercepted nodes are refused.
    */
   setUpstream(node: NodeName, upstream: Address | null): Promise<void>;
+  /** Resets the connections between this node and the others, at both ends. */
+  resetConnections(node: NodeName): Promise<void>;
+  /** Says at which address the other nodes dial an intercepted node from now on. */
+  setHost(node: NodeName, host: string): Promise<void>;
   /**
    * Logged messages sent since `sinceMs` (ms on the clock of `process.hrtime`). Default: all that
    * are kept.
@@ -125,6 +130,8 @@ export class Relay extends LinkEffects implements Links {
   readonly #upstreams = new Map<NodeName, Address>();
   readonly #connections = new Set<Connection>();
   readonly #destinations: ReadonlyMap<NodeName, Destinations>;
+  /** The current address of each intercepted node. */
+  readonly #hosts: Map<NodeName, string>;
   readonly #counter: MessageCounter;
   #isClosed = false;
 
@@ -143,6 +150,7 @@ export class Relay extends LinkEffects implements Links {
     this.#destinations = new Map(
       this.#options.intercepted.map(({ name, pid }) => [name, new Destinations(pid)]),
     );
+    this.#hosts = new Map(this.#options.intercepted.map(({ name, host }) => [name, host]));
 
     for (const [from, to] of listPairs(options.nodes, options.clients)) {
       this.#links.set(linkKey(from, to), new Link(from, to));
@@ -184,6 +192,11 @@ export class Relay extends LinkEffects implements Links {
     if (upstream === null) this.#upstreams.delete(node);
     else this.#upstreams.set(node, upstream);
 
+    // The relay may have taken a whole snapshot, of which a slow network would have left most with its sender.
+    if (upstream === null) {
+      this.#reset(this.#listLinksFrom(node).filter(({ holdsCatchUp }) => holdsCatchUp));
+    }
+
     // The kernel refuses a connection only if nothing listens. A port of 127.0.0.1 must stay open,
     // because any program could take it meanwhile, whereas the alias of a node is ours alone.
     const { intercepted } = this.#options;
@@ -196,6 +209,33 @@ export class Relay extends LinkEffects implements Links {
 
   holdAfter(limit: MessageLimit | null): Promise<PassedMessages | null> {
     return this.#counter.holdAfter(limit);
+  }
+
+  async holdCatchUp(from: NodeName, to: NodeName, bytes: number | null): Promise<boolean> {
+    const link = this.#link(from, to);
+    const others = [...this.#listLinksFrom(from), this.#link(to, from)]
+      .filter((other) => other !== link)
+      .map((other) => (): number => other.count.passedBytes);
+    return link.limitCatchUp(bytes === null ? null : new CatchUpLimit(bytes, others));
+  }
+
+  async resetConnections(node: NodeName): Promise<void> {
+    this.#reset(this.#listLinksFrom(node));
+  }
+
+  async setHost(node: NodeName, host: string): Promise<void> {
+    this.#hosts.set(node, host);
+  }
+
+  /** The links from a node to the other nodes. */
+  #listLinksFrom(node: NodeName): readonly Link[] {
+    return this.#options.nodes.flatMap((to) => this.#links.get(linkKey(node, to)) ?? []);
+  }
+
+  #reset(links: readonly Link[]): void {
+    for (const connection of this.#connections) {
+      if (links.some((link) => connection.uses(link))) connection.reset();
+    }
   }
 
   async counters(): Promise<readonly LinkCounters[]> {
@@ -245,8 +285,9 @@ export class Relay extends LinkEffects implements Links {
   async #connectRedirected(
     accepted: Socket,
     source: InterceptedNode,
-    { name, host }: InterceptedNode,
+    { name }: InterceptedNode,
   ): Promise<void> {
+    const host = this.#hosts.get(name)!;
     const port = await this.#destinations
       .get(source.name)!
       .findPort(host, accepted.remotePort ?? 0);

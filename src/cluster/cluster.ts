@@ -31,6 +31,7 @@ import { describeNode, describeStart } from "./describe-node.js";
 import { ALLOW_MORE_TIME } from "./explain-not-ready.js";
 import type { NodeSpec } from "./launch.js";
 import { type Host, openLocalHost } from "./local-host.js";
+import { createMachineFaults } from "./machine-faults.js";
 import { type ClusterNetwork, openClusterNetwork } from "./network.js";
 import { ClusterNode, NodeStartError } from "./node.js";
 import type { NodeHardware } from "./node-hardware.js";
@@ -352,6 +353,7 @@ export class Cluster implements TestCluster {
     const targets: Target[] = this.nodes.map((node) => ({
       ...node.processes,
       ...node.hardware.faults,
+      ...createMachineFaults(node, this.#all, this.#network),
       ...this.#replaceAfterWipe(node),
       ...this.#program.versions?.(node.name),
       deleteData: node.hardware.faults.wipe,
@@ -543,13 +545,14 @@ async function openNodes(
   const { nodes: names, dir, journal = NO_UNDO_JOURNAL, log } = options;
   const portOf = (node: string): number => ports[names.indexOf(node)] ?? 0;
   const logFileOf = (name: string): string => join(dir, "logs", `${name}.log`);
-  const specs = names.map((name, index): NodeSpec => {
+  const describe = (name: string, index: number): NodeSpec => {
     const dataDir = resolve(hosts[index]!.dir, "data", name);
     const peers = names
       .filter((peer) => peer !== name)
       .map((peer) => ({ name: peer, ...network.address(name, peer, portOf(peer)) }));
     return { name, index, host: network.hostOf(name), port: portOf(name), dataDir, peers };
-  });
+  };
+  const specs = names.map(describe);
 
   // The hardware refers to the nodes, which can be created only after it.
   let nodes: readonly ClusterNode[] = [];
@@ -569,7 +572,7 @@ async function openNodes(
     const { name } = spec;
     return new ClusterNode({
       program,
-      spec,
+      describe: () => describe(name, spec.index),
       hardware: opened,
       clientAddress: network.address(CLIENTS, name, portOf(name)),
       placement: network.place(name),
@@ -577,6 +580,7 @@ async function openNodes(
       logFile: logFileOf(name),
       isRemote: options.hosts !== undefined,
       log,
+      beforeStart: async () => network.machines?.endSilence(name),
       onReady: ({ port, path }) =>
         network.setListenAddress(name, path === undefined ? { port } : { port, path }),
       onExit: () => void network.setListenAddress(name, null).catch(() => undefined),

@@ -13,7 +13,8 @@ import type { ClusterNode } from "./node.js";
 import { HAS_PRIVATE_NETWORK } from "./private-network.js";
 
 export async function describeNode(node: ClusterNode): Promise<NodeDescription> {
-  const { spec, logFile, placement, isRemote = false } = node.options;
+  const { spec } = node;
+  const { logFile, placement, isRemote = false } = node.options;
   const address = { host: spec.host, port: node.ready?.httpPort ?? spec.port };
   const ids = await node.processes.processes();
   const members = isRemote

@@ -27,6 +27,8 @@ interface ProcessSupportOptions {
   readonly hasLeader: boolean;
   /** What the database itself offers: remove, add, promote, upgrade. */
   readonly more: readonly FaultKind[];
+  /** Whether the definition lists new-address under `survives`. Default: no. */
+  readonly survivesNewAddress?: boolean;
   /** The nodes run from a container image, into which no library can be loaded. */
   readonly hasOwnFiles?: boolean;
 }
@@ -39,12 +41,13 @@ const PROXIES: PartSupport = {
   kinds: ["partition", "delay", "bandwidth", "packet"],
   cutModes: CUT_MODES,
   countsMessages: true,
+  holdsCatchUps: true,
 };
 
 const NETWORKS: { readonly [kind in NetworkKind]: PartSupport } = {
   direct: { kinds: [] },
   proxies: PROXIES,
-  namespaces: { ...PROXIES, dropsPackets: true, packetEffects: ["loss"] },
+  namespaces: { ...PROXIES, dropsPackets: true, canVanish: true, packetEffects: ["loss"] },
   // Delays are assumed to work, because only a connection shows whether the kernels of the hosts
   // have netem.
   hosts: {
@@ -61,6 +64,7 @@ const NETWORKS: { readonly [kind in NetworkKind]: PartSupport } = {
 export function describeProcessSupport(options: ProcessSupportOptions): FaultSupport {
   const network = NETWORKS[options.network];
   const hardware = describeHardware(options);
+  const noNewAddress = explainNoNewAddress(options);
   const kinds = new Set([
     ...RESTARTS,
     "pause",
@@ -68,13 +72,27 @@ export function describeProcessSupport(options: ProcessSupportOptions): FaultSup
     ...network.kinds,
     ...hardware.kinds,
     ...options.more,
+    ...(noNewAddress === null ? ["new-address"] : []),
   ]);
   return {
     ...network,
     ...hardware,
     kinds: BUILT_IN_KINDS.filter((kind) => kinds.has(kind)),
     hasLeader: options.hasLeader,
+    reasons: { ...hardware.reasons, ...(noNewAddress !== null && { "new-address": noNewAddress }) },
   };
+}
+
+/** A store that is given its peers by their addresses cannot work after that, through no fault of its own. */
+function explainNoNewAddress({
+  network,
+  survivesNewAddress,
+}: ProcessSupportOptions): string | null {
+  if (survivesNewAddress !== true)
+    return "the definition does not list new-address under `survives`";
+  return network === "namespaces"
+    ? null
+    : "only --network namespaces can change the address of a node";
 }
 
 /**

@@ -125,6 +125,8 @@ export interface NodeRunner {
    * nothing runs in them. An overlay does not notice changes from outside, so this must follow each of them.
    */
   unmount(): Promise<void>;
+  /** Replaces the `hosts` of the node's sandbox, for the programs that run in it and for all later ones. */
+  replaceHosts(hosts: string): Promise<void>;
 }
 
 /** How the first process of a node ended. Both fields are null if it only started the others. */
@@ -202,6 +204,9 @@ export function createNodeRunner(
   let undoEntries: number[] = [];
   /** The enclosure for the next start. */
   let kept: Enclosure | null = null;
+  /** The enclosure of the latest start. */
+  let latest: Enclosure | null = null;
+  let replacedHosts: string | null = null;
   const listMembers = async () => (await members?.list()) ?? [];
   const processes = createProcessTarget(name, listMembers, { journal });
 
@@ -225,6 +230,8 @@ export function createNodeRunner(
     if (kept?.fits(options) === false) void unmount();
     if (options.sandbox === undefined && options.boundary === undefined) return undefined;
     kept ??= await Enclosure.open(options);
+    latest = kept;
+    if (replacedHosts !== null) kept.replaceHosts(replacedHosts);
     return kept;
   };
 
@@ -322,6 +329,10 @@ export function createNodeRunner(
     },
     awaitEnd: () => ended,
     unmount,
+    async replaceHosts(hosts) {
+      replacedHosts = hosts;
+      if (pid !== null || latest === kept) latest?.replaceHosts(hosts);
+    },
     async hasForeignListener(at) {
       if (members?.identity.isInit === true) return false;
       const isTaken = (): boolean =>

@@ -10,6 +10,7 @@ import { USER_ID } from "../../nemesis/host/privileges.js";
 import {
   CLIENTS,
   type Links,
+  type Namespaces,
   type Network,
   openLinks,
   openNamespaces,
@@ -33,6 +34,8 @@ export interface ClusterNetwork {
   readonly faults: Network | null;
   /** Whether nodes can reach each other in ways that faults do not affect. Default: false. */
   readonly canBeBypassed?: boolean;
+  /** What can happen to the machine of a node. It is absent unless each node has its own namespace. */
+  readonly machines?: Pick<Namespaces, "vanish" | "endSilence" | "changeAddress">;
   /** The address that a node listens on. */
   hostOf(node: string): string;
   /**
@@ -126,6 +129,7 @@ function addClientLinks(network: ClusterNetwork, links: Links): ClusterNetwork {
       bandwidth: async (from, to, limit) => choose(from, to).bandwidth?.(from, to, limit),
       packet: shared?.packet?.bind(shared),
       holdAfter: shared?.holdAfter?.bind(shared),
+      holdCatchUp: shared?.holdCatchUp?.bind(shared),
       counters: async (wanted) =>
         (await Promise.all([shared?.counters(wanted) ?? [], links.counters()])).flat(),
     },
@@ -198,23 +202,28 @@ async function openNamespaceNetwork({
   // Relaying a request costs as much as sending it, so clients connect directly unless a fault
   // needs their links.
   const links = needs.slowsClients === true ? network.links : null;
-  const hosts = nodes
-    .map((node, i) =>
-      [network.hostOf(node), ...new Set([node, ...(hostNames?.[i] ?? [])])].join(" "),
-    )
-    .join("\n");
+  const formatHosts = (): string =>
+    nodes
+      .map((node, i) =>
+        [network.hostOf(node), ...new Set([node, ...(hostNames?.[i] ?? [])])].join(" "),
+      )
+      .join("\n");
+  // Clients keep the first address of a node, which leads to wherever it is.
+  const firstHosts = new Map(nodes.map((node) => [node, network.hostOf(node)]));
+  const addressForClients = (to: string, port: number): Address =>
+    links?.address(CLIENTS, to) ?? { host: firstHosts.get(to)!, port };
 
   return {
     faults: network.faults,
+    machines: network,
     hostOf: (node) => network.hostOf(node),
     address: (from, to, port) =>
-      (from === CLIENTS ? links?.address(from, to) : null) ?? { host: network.hostOf(to), port },
-    dial: (to, port) =>
-      connect({
-        ...(links?.address(CLIENTS, to) ?? { host: network.hostOf(to), port }),
-        noDelay: true,
-      }),
-    place: (node) => ({ prefix: network.commandPrefix(node), sandbox: { hostName: node, hosts } }),
+      from === CLIENTS ? addressForClients(to, port) : { host: network.hostOf(to), port },
+    dial: (to, port) => connect({ ...addressForClients(to, port), noDelay: true }),
+    place: (node) => ({
+      prefix: network.commandPrefix(node),
+      sandbox: { hostName: node, hosts: formatHosts() },
+    }),
     setListenAddress: async (node, at) => {
       if (at !== null) network.watchListeners(node);
       await network.links?.setUpstream(

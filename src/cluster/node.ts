@@ -33,9 +33,10 @@ const POLL_TIMEOUT_MS = 1000;
 export interface ClusterNodeOptions {
   readonly program: NodeProgram;
   /**
-   * `port` may be 0 for the first start. After a restart the node listens on the same port again.
+   * Describes the node with the addresses that it and its peers have now. `port` may be 0 for the first
+   * start. After a restart the node listens on the same port again.
    */
-  readonly spec: NodeSpec;
+  readonly describe: () => NodeSpec;
   /** The link that clients use to reach the node. */
   readonly clientAddress: Address;
   readonly placement: NodePlacement;
@@ -47,6 +48,8 @@ export interface ClusterNodeOptions {
   readonly isRemote?: boolean;
   /** The log of kvtest itself. */
   readonly log?: Log;
+  /** Each start waits for this. */
+  readonly beforeStart: () => Promise<void>;
   /**
    * Called with the node's port: when it is ready, or just before that if the port is known in
    * advance.
@@ -170,7 +173,7 @@ export class ClusterNode {
   waitsUntilMs = 0;
 
   constructor(options: ClusterNodeOptions) {
-    this.name = options.spec.name;
+    this.name = options.describe().name;
     this.#options = options;
     this.definition = options.program.describeNode?.(this.name) ?? {};
     this.hardware = options.hardware;
@@ -179,6 +182,10 @@ export class ClusterNode {
 
   get options(): ClusterNodeOptions {
     return this.#options;
+  }
+
+  get spec(): NodeSpec {
+    return this.#options.describe();
   }
 
   /** How its program was first started, or null before that. */
@@ -244,8 +251,8 @@ export class ClusterNode {
   /** Runs `afterStart` for the first start. From now on it runs after every restart too. */
   async setUp(): Promise<void> {
     this.#isSetUp = true;
-    const { program, spec } = this.#options;
-    if (this.#state === "running") await program.afterStart?.(spec, this.#alive.signal);
+    const { program } = this.#options;
+    if (this.#state === "running") await program.afterStart?.(this.spec, this.#alive.signal);
   }
 
   /** Kills the node for good. */
@@ -274,7 +281,8 @@ export class ClusterNode {
   }
 
   async #start(): Promise<ReadyLine> {
-    const { program, spec, hardware, runner, onReady, log } = this.#options;
+    const { program, hardware, runner, beforeStart, onReady, log } = this.#options;
+    const { spec } = this;
     const startMs = performance.now();
     this.#state = "starting";
     this.#logFrom = this.#measureLog();
@@ -295,7 +303,9 @@ export class ClusterNode {
       this.#isTraced = beforeRun !== undefined;
       return runner.start({ ...launch, ...this.#options.placement, hasReadyLine, beforeRun });
     };
-    this.#spawned = hardware.beforeStart?.().then(spawn) ?? spawn();
+    this.#spawned = Promise.all([hardware.beforeStart?.(), beforeStart()]).then(([beforeRun]) =>
+      spawn(beforeRun),
+    );
     const pid = await this.#spawned;
     this.#pid = pid;
     this.#alive = new AbortController();
@@ -452,7 +462,7 @@ export class ClusterNode {
   async listPorts(): Promise<NodeStartError["ports"][string]> {
     const listeners = [...((await this.#findListeners()) ?? []), ...this.#lastListeners];
     const open = [...new Set(listeners.map(({ port }) => port))].toSorted((a, b) => a - b);
-    return { open, expected: this.#options.spec.port };
+    return { open, expected: this.spec.port };
   }
 
   /**
@@ -543,7 +553,7 @@ export class ClusterNode {
         const listeners = await this.#findListeners();
         this.#lastListeners = listeners ?? [];
         const problem = error instanceof SlowStart ? program.lastProblem?.(this.name) : null;
-        error.message += formatListeners(listeners, this.#options.spec, problem ?? null);
+        error.message += formatListeners(listeners, this.spec, problem ?? null);
         if (error instanceof SlowStart) error.message += ALLOW_MORE_TIME;
       }
       await this.kill();
@@ -554,12 +564,13 @@ export class ClusterNode {
   }
 
   #buildReadyLine(pid: number): ReadyLine {
-    const { port } = this.#options.spec;
+    const { port } = this.spec;
     return { ready: true, name: this.name, port, httpPort: port, pid };
   }
 
   async #pollUntilReady(pid: number, over: AbortSignal): Promise<ReadyLine> {
-    const { program, spec, clientAddress, runner } = this.#options;
+    const { program, clientAddress, runner } = this.#options;
+    const { spec } = this;
     const nodeAddress = { host: spec.host, port: spec.port };
     for (;;) {
       if (!over.aborted) this.#logAtProbe = this.#measureLog();

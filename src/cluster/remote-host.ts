@@ -205,6 +205,7 @@ const RUNNER_METHODS: Record<Exclude<keyof NodeRunner, "processes">, true> = {
   recordProcesses: true,
   hasForeignListener: true,
   unmount: true,
+  replaceHosts: true,
 };
 type Processes = Omit<ProcessTarget, "name">;
 const PROCESSES_METHODS: Record<keyof Processes, true> = {

@@ -142,6 +142,7 @@ export const faults = {
   remove: defineFault("remove", {}),
   promote: defineFault("promote", {}),
   upgrade: defineFault("upgrade", {}),
+  newAddress: defineFault("new-address", {}),
   /** One of the `actions` of the definition. */
   action: (name: string): FaultSource => ({ name }),
 };

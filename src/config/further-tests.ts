@@ -10,6 +10,7 @@ import type { ResolvedTest } from "../core/resolved-test.js";
 import { formatValue, type GivenOptions } from "../option.js";
 import type { MixName } from "../plan/mixes.js";
 import { PLANNED_KINDS } from "../plan/named-trials.js";
+import { listImpossibleEvents } from "../plan/rare-events.js";
 import { LOAD, listShares } from "../plan/shares.js";
 import { WORKLOADS } from "../workload/presets.js";
 import { chooseExpectedChecks, isPromised } from "./expected-checks.js";
@@ -93,6 +94,7 @@ export function listSubjects(first: ResolvedTest): {
   const untested: Remark[] = knowsSnapshots ? [] : [UNKNOWN_SNAPSHOTS];
   const hasProxies = test.network === "proxies" && test.simulated !== true;
   if (hasProxies && test.nodes.length > 1) untested.push(NO_PULLED_CABLES);
+  untested.push(...listImpossibleEvents(first));
   for (const { name, options } of further) {
     const other = resolveTest(withOptions(loaded, options), test.seed);
     if (other.ok) {

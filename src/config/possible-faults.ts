@@ -37,6 +37,7 @@ const HAZARDOUS: {
   "disk-errors": { kind: "disk", param: "disk.failures", values: ["full", "read-only", "errors"] },
   wipe: { kind: "wipe" },
   clock: { kind: "clock" },
+  "new-address": { kind: "new-address" },
 };
 
 export interface PossibleFault {

@@ -205,7 +205,14 @@ export interface Promised {
  * Faults that a correct database need not survive. A campaign and `--nemesis all` use only the
  * hazards that the database lists in `survives`.
  */
-export const HAZARDS = ["power-failure", "file-damage", "disk-errors", "wipe", "clock"] as const;
+export const HAZARDS = [
+  "power-failure",
+  "file-damage",
+  "disk-errors",
+  "wipe",
+  "clock",
+  "new-address",
+] as const;
 export type Hazard = (typeof HAZARDS)[number];
 
 /** Where no failover is stated or measured, times are chosen as if it took this long. */
@@ -238,7 +245,8 @@ export function findStatedFailover(
 export const toleranceFields = {
   /**
    * Further faults that the database must survive: power-failure, file-damage, disk-errors, wipe,
-   * clock. A power failure loses what was not synced, on any number of nodes.
+   * clock, new-address. A power failure loses what was not synced, on any number of nodes. With
+   * new-address, a node may restart with its name and its data at another address.
    */
   survives: z.array(z.enum(HAZARDS)).exactOptional(),
   /**

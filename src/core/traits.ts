@@ -44,6 +44,7 @@ const PHRASES = new Map([
   ["pause", "a pause"],
   ["delay", "a delay"],
   ["upgrade", "an upgrade"],
+  ["new-address", "a new address"],
 ]);
 
 /** The words that follow "with" or "without". */

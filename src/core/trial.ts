@@ -572,7 +572,9 @@ export function findNeeds(trials: readonly Trial[], more = NO_NEEDS): FaultNeeds
     clients: faults.flatMap(listClients),
     distributions,
     slowsClients: links.some(({ from, to }) => from === CLIENTS || to === CLIENTS),
-    isRelayed: trials.some((trial) => isWalk(trial) || hasInstruction(trial, "pass")),
+    isRelayed:
+      trials.some((trial) => isWalk(trial) || hasInstruction(trial, "pass")) ||
+      faults.some((fault) => "catchUpBytes" in fault),
   });
 }
 

@@ -11,6 +11,7 @@ export const WAY_NAMES = [
   "cut off",
   "disconnected",
   "killed",
+  "vanished",
   "paused",
   "paused and cut off",
   "cannot send",
@@ -61,6 +62,8 @@ export const LATENCIES = { "slow links": 0.005, "very slow links": 0.02 };
 export const RESTART_NAMES = [
   "restart",
   "graceful restart",
+  "silent restart",
+  "new address",
   "power failure",
   "torn write",
   "flipped bit",
@@ -96,6 +99,8 @@ export interface WalkStep extends Sides {
    * leader has its part, and only the present nodes are slow. Default: no.
    */
   readonly hasSlowSyncs?: boolean;
+  /** Set if the step begins in the middle of a catch-up. It then has neither load nor slow syncs. */
+  readonly catchUp?: CatchUp;
   /** The nodes that are killed and started again when the step begins. */
   readonly restarts: readonly string[];
   /** What happens to them. Default: "restart". */
@@ -113,6 +118,12 @@ export interface WalkStep extends Sides {
   readonly seconds?: number;
   /** So many recent keys are read at the other nodes in the end. */
   readonly reads: number;
+}
+
+/** The nodes that return from the step before over slow links, and how much one gets until the step begins. */
+export interface CatchUp {
+  readonly nodes: readonly string[];
+  readonly bytes: number;
 }
 
 /** An operator's action. */
@@ -163,6 +174,7 @@ function normalizeStep(step: WalkStep): WalkStep {
     ...(step.dropsPackets === true && TWO_WAY_CUTS.includes(way) && { dropsPackets: true }),
     ...(isBusy === true && { isBusy }),
     ...(hasSlowSyncs === true && isBusy !== true && { hasSlowSyncs }),
+    ...(step.catchUp && { catchUp: { nodes: step.catchUp.nodes, bytes: step.catchUp.bytes } }),
     restarts,
     ...(restarts.length > 0 && { restartAs }),
     ...(action && { action: normalizeAction(action) }),
@@ -222,6 +234,12 @@ function describeStep(nodes: readonly string[]): z.ZodType<WalkStep> {
         dropsPackets: flag,
         isBusy: flag,
         hasSlowSyncs: flag,
+        catchUp: z
+          .strictObject(
+            { nodes: side, bytes: upTo(99_999_999, "a count").positive("a count") },
+            "a catch-up",
+          )
+          .exactOptional(),
         restarts: listOfNodes,
         restartAs: oneOf(RESTART_NAMES).exactOptional(),
         action: z.strictObject(action, "an action").exactOptional(),
@@ -241,6 +259,10 @@ function describeStep(nodes: readonly string[]): z.ZodType<WalkStep> {
     .refine(
       ({ way, lagMs }) => (way === "lagging") === (lagMs !== undefined),
       'expected "lagMs" if the way is "lagging", and only then',
+    )
+    .refine(
+      ({ catchUp, isBusy, hasSlowSyncs }) => !catchUp || !(isBusy || hasSlowSyncs),
+      'expected "catchUp" only without "isBusy" and "hasSlowSyncs"',
     )
     .refine(
       (step) => !endsByCounting(step) || step.messages > 0,

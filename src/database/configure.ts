@@ -292,6 +292,7 @@ export function describeDefinitionSupport(
           hardware: describeHardware(definition),
           hasLeader,
           more,
+          survivesNewAddress: definition.survives?.includes("new-address"),
           hasOwnFiles: hasOwnFiles(definition),
         }),
         { isProgram: typeof definition.client === "object" },

@@ -32,7 +32,8 @@ import {
   listReplaceable,
   type PlanInput,
 } from "./cast.js";
-import { buildWalk, ENDS, MANY_WRITES, RESTARTS, renameNodes, WAYS } from "./walk.js";
+import { addInterruptions, INTERRUPTIONS } from "./catch-ups.js";
+import { buildWalk, ENDS, killsNodes, MANY_WRITES, RESTARTS, renameNodes, WAYS } from "./walk.js";
 
 /** How many nodes something hits. */
 type Group = "none" | "one" | "minority" | "all but one" | "all";
@@ -78,6 +79,7 @@ interface Allowed {
   /** Whether the other nodes are a majority without any one of them. */
   readonly hasSpareNode: boolean;
   readonly countsMessages: boolean;
+  readonly holdsCatchUps: boolean;
   readonly hasFailover: boolean;
   /** Whether a node keeps its data when it restarts. */
   readonly hasFiles: boolean;
@@ -135,7 +137,7 @@ const USUAL: Lists = {
     ...times(5, "paused and cut off" as const),
     ...times(2, "cut off from one" as const),
     ...times(2, "split from as many" as const),
-    ...(["killed", "paused", "cannot send", "cannot receive"] as const),
+    ...(["killed", "paused", "cannot send", "cannot receive", "vanished"] as const),
   ],
   away: ["one", "minority"],
   lagMs: [15, 30, 60, 120, 170, 240],
@@ -144,7 +146,13 @@ const USUAL: Lists = {
   hasSlowSyncs: [false],
   // A start costs as much processor time as several steps without one.
   restarts: [...times(12, "none" as const), "one", "one", "all but one", "all"],
-  restartAs: ["restart", "power failure", "power failure", "graceful restart"],
+  restartAs: [
+    "restart",
+    "power failure",
+    "power failure",
+    "graceful restart",
+    ...times(2, ["silent restart", "new address"] as const).flat(),
+  ],
   followsAction: [false],
   action: ["none"],
   actionWhen: MOMENTS,
@@ -243,7 +251,7 @@ export const MIXES = {
     },
     neededSteps: [0, 1],
     isSearch: true,
-    effects: () => ["partition", "kill", "pause", "delay"],
+    effects: () => ["partition", "kill", "pause", "delay", "new-address"],
   },
   // Races, reads at a lagging node, writes that are sent twice or half done, and logs that are buffered.
   busy: {
@@ -497,6 +505,7 @@ function findAllowed(input: PlanInput, cast = createCast(input, { leader: null }
   const faults = Object.entries({
     partition: has("partition") && hasPeers && nemesis.partitions.includes("one"),
     kill: has("kill") && mayRestart,
+    "new-address": has("new-address") && mayRestart,
     pause: has("pause") && hasPeers,
     delay: has("delay") && hasPeers,
     [SLOW_DISK]: has("kill") && hasFiles && wantsSlowDisk && canSlowDisk,
@@ -517,6 +526,7 @@ function findAllowed(input: PlanInput, cast = createCast(input, { leader: null }
     hasSpareNode: nodes.length > 2,
     // To hold messages is to cut their links.
     countsMessages: faults.includes("partition") && support.faults.countsMessages === true,
+    holdsCatchUps: faults.includes("delay") && support.faults.holdsCatchUps === true,
     hasFailover: mayFailOver(failover),
     hasFiles,
     hasRegisters,
@@ -531,7 +541,10 @@ function findAllowed(input: PlanInput, cast = createCast(input, { leader: null }
 /** The restarts after which synced data may be gone. */
 const FILE_DAMAGES: readonly (keyof typeof RESTARTS)[] = ["flipped bit", "truncated file"];
 
-/** Whether the cluster and the settings of the test allow this error of a disk, or this damage. */
+/** The restarts that are left out if a test cannot have them. */
+const WITHOUT_SUBSTITUTE: readonly (keyof typeof RESTARTS)[] = ["silent restart", "new address"];
+
+/** Whether the cluster and the settings of the test allow this error of a disk, damage or silence. */
 function isChosen({ test, database }: PlanInput, fault: Fault): boolean {
   const { params = {} } = test.nemesis;
   const lists = (param: string, word: string): boolean | undefined =>
@@ -542,6 +555,7 @@ function isChosen({ test, database }: PlanInput, fault: Fault): boolean {
   if (fault.f === "damage") {
     return lists("damage.kinds", fault.damage.kind) === true && isSupported();
   }
+  if (fault.f === "kill" && fault.silent) return isSupported();
   if (fault.f !== "disk" || fault.failure.kind === "slow") return true;
 
   const { failure } = fault;
@@ -567,6 +581,8 @@ function restrict(lists: Lists, input: PlanInput, allowed: Allowed): Lists {
 
   // Without torn writes, a plain power failure takes their place, and without that, a kill.
   const restartAs = lists.restartAs.flatMap((name) => {
+    if (WITHOUT_SUBSTITUTE.includes(name)) return allowsAll([RESTARTS[name](nodes)]) ? name : [];
+
     const choices = [
       name,
       ...(name === "torn write" ? POWER_OF_ALL.restartAs! : []),
@@ -696,9 +712,23 @@ export function drawWalk(input: PlanInput, cast: Cast, request: WalkRequest): Tr
 
     const all = allowed.faults.includes("upgrade") ? addUpgrades(steps, input, pick) : steps;
     const kept = isShort ? shorten(all, isAimed ? neededSteps : [], hasEffect) : all;
-    if (kept.length > 0 && hasEffect(kept)) return build(kept);
+    if (kept.length === 0 || !hasEffect(kept)) continue;
+
+    const { writesUntilSnapshot } = cast;
+    const interruptions = { ...listInterruptions(input, allowed), writesUntilSnapshot, pick };
+    return build(isShort ? kept : addInterruptions(kept, interruptions));
   }
   throw new Error(`no walk of the mix ${mix} has the fault ${effect}`);
+}
+
+/** How the test can interrupt a catch-up. A store in memory must have caught up before any node is killed. */
+function listInterruptions(input: PlanInput, allowed: Allowed): Pick<Lists, "way" | "restartAs"> {
+  const { way, restartAs } = restrict({ ...USUAL, ...INTERRUPTIONS }, input, allowed);
+  if (!allowed.holdsCatchUps) return { way: [], restartAs };
+
+  const mayKill = allowed.hasFiles && restartAs.length > 0;
+  const cuts = way.filter((name) => name === "cut off" || name === "disconnected");
+  return { way: mayKill ? way : cuts, restartAs };
 }
 
 const giveEachTurn = (step: WalkStep, nodes: readonly string[]): readonly WalkStep[] =>
@@ -846,9 +876,9 @@ function drawAction(
 
 /** Changes a step so that a store in memory loses at most one node, while nothing else happens. */
 function spareOthers(step: WalkStep): WalkStep {
-  const { way, away, present, restarts, action } = step;
+  const { away, present, restarts, action } = step;
   if (restarts.length > 0) return { ...step, way: "up", lagMs: undefined, action: undefined };
-  if (way !== "killed") return { ...step, action: action && { ...action, staysOpen: false } };
+  if (!killsNodes(step)) return { ...step, action: action && { ...action, staysOpen: false } };
   return { ...step, away: [away[0]!], present: [...away.slice(1), ...present], action: undefined };
 }
 

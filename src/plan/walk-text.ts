@@ -42,6 +42,8 @@ export function formatStep(step: WalkStep): string {
     step.isBusy
       ? "under load"
       : step.hasSlowSyncs && `${way === "up" ? "" : "as leader "}after slow syncs`,
+    step.catchUp &&
+      `after ${step.catchUp.bytes} bytes of a catch-up of ${step.catchUp.nodes.join(" ")}`,
     restarts.length > 0 && `${step.restartAs ?? "restart"} ${restarts.join(" ")}`,
     step.action && formatAction(step.action),
     Object.entries(LATENCIES).find(([, share]) => share === latency)?.[0],
@@ -67,7 +69,8 @@ const STEP = new RegExp(
     `^(?<away>[^,]+?) (?<way>${WAY_NAMES.join("|")})`,
     "((?<=lagging) by (?<lag>[1-9]\\d{0,4})ms|(?<!lagging))",
     `(?<drops>(?<=${TWO_WAY_CUTS.join("|")}), packets dropped)?`,
-    "((?<busy>, under load)|(?<syncs>, ((?<= up, )|(?<! up, )as leader )after slow syncs))?",
+    "((?<busy>, under load)|(?<syncs>, ((?<= up, )|(?<! up, )as leader )after slow syncs)",
+    "|, after (?<bytes>[1-9]\\d{0,7}) bytes of a catch-up of (?<behind>[^,]+))?",
     `(, (?<restartAs>${RESTART_NAMES.join("|")}) (?<restarts>[^,]+))?`,
     `(, (?<action>[\\w-]+) on (?<targets>[^,]+?)( at (?<asked>[^, ]+))? (?<when>${MOMENTS.join("|")}) that(?<open> and left open)?)?`,
     `(, (?<latency>${Object.keys(LATENCIES).join("|")}))?`,
@@ -79,7 +82,7 @@ const STEP = new RegExp(
 );
 
 const STEP_FORM = [
-  '"NODES WAY[, packets dropped][, under load|[as leader] after slow syncs][, RESTART NODES][, ACTION on NODES[ at NODE] before|during|after that[ and left open]][, [very] slow links][, N writes to it], until END at NODES[, N reads]"',
+  '"NODES WAY[, packets dropped][, under load|[as leader] after slow syncs|after N bytes of a catch-up of NODES][, RESTART NODES][, ACTION on NODES[ at NODE] before|during|after that[ and left open]][, [very] slow links][, N writes to it], until END at NODES[, N reads]"',
   `WAY is one of: ${WAY_NAMES.join(", ").replace("lagging", "lagging by Nms")}`,
   `RESTART is one of: ${RESTART_NAMES.join(", ")}`,
   `END is one of: ${[...SERVED_ENDS, ...[...COUNTED_ENDS, TIMED_END].map((end) => `N ${end}`)].join(", ")}`,
@@ -120,7 +123,8 @@ function parseStep(line: string, nodes: readonly string[]): WalkStep | string {
     when,
     staysOpen: words["open"] !== undefined,
   };
-  const named = [restarts, action?.nodes ?? [], action?.at ?? []].flat();
+  const behind = words["behind"]?.split(" ");
+  const named = [restarts, behind ?? [], action?.nodes ?? [], action?.at ?? []].flat();
   if (!dividesNodes({ away, present }, nodes) || named.some((node) => !nodes.includes(node))) {
     return `"${line}": expected only the nodes ${nodes.join(" ")}, each either at the beginning or after "at"`;
   }
@@ -136,6 +140,7 @@ function parseStep(line: string, nodes: readonly string[]): WalkStep | string {
     dropsPackets: words["drops"] !== undefined,
     isBusy: words["busy"] !== undefined,
     hasSlowSyncs: words["syncs"] !== undefined,
+    catchUp: behind && { nodes: behind, bytes: Number(words["bytes"]) },
     latency: Object.entries(LATENCIES).find(([name]) => name === words["latency"])?.[1] ?? 0,
     absentWrites: Number(words["writes"] ?? 0),
     until: END_NAMES.find(

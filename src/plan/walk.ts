@@ -19,6 +19,8 @@ import { completeGrudge } from "../../nemesis/schedule/grudge.js";
 import type { Damage, DiskFailure } from "../../nemesis/system.js";
 import type { Instruction, InstructionOf, Trial } from "../core/trial.js";
 import {
+  type CatchUp,
+  LATENCIES,
   normalizeWalk,
   type Sides,
   type StepAction,
@@ -69,6 +71,8 @@ interface Way {
 const cutAway = ({ away, present, dropsPackets }: WayOptions, count = present.length): Fault =>
   cut(completeGrudge([away, present.slice(0, count)]), dropsPackets ? "drop" : "hold");
 
+const killSilently = (who: readonly string[]): Fault => ({ f: "kill", who, silent: true });
+
 const delay = (links: readonly Link[], latencyMs = 0): Fault => ({
   f: "delay",
   links,
@@ -103,6 +107,7 @@ export const WAYS: Record<WalkStep["way"], Way> = {
     faults: ({ away, present }) => [cut(completeGrudge([away, present]), "reset")],
   },
   killed: { faults: ({ away }) => [{ f: "kill", who: away }] },
+  vanished: { faults: ({ away }) => [killSilently(away)] },
   paused: { faults: ({ away }) => [{ f: "pause", who: away }] },
   // The nodes wake up alone, so that they hear from clients before they hear from their peers.
   // Their answers can be stale only if the others have written meanwhile.
@@ -174,6 +179,8 @@ export const RESTARTS: Record<
 > = {
   restart: (who) => ({ f: "kill", who }),
   "graceful restart": (who) => ({ f: "kill", who, signal: "SIGTERM" }),
+  "silent restart": killSilently,
+  "new address": (who) => ({ f: "new-address", who }),
   "power failure": cutPower,
   "torn write": damageWith({ kind: "torn" }),
   "flipped bit": damageWith({ kind: "flip" }),
@@ -181,6 +188,9 @@ export const RESTARTS: Record<
   upgrade: (who) => ({ f: "upgrade", who }),
   downgrade: (who) => ({ f: "upgrade", who, to: "previous" }),
 };
+
+/** Whether the absent nodes of the step are down. */
+export const killsNodes = ({ way }: WalkStep): boolean => way === "killed" || way === "vanished";
 
 export const changesVersion = ({ restartAs, restarts }: WalkStep): boolean =>
   restarts.length > 0 && (restartAs === "upgrade" || restartAs === "downgrade");
@@ -357,6 +367,7 @@ export const renameNodes = (step: WalkStep, rename: (node: string) => string): W
   away: step.away.map(rename),
   present: step.present.map(rename),
   restarts: step.restarts.map(rename),
+  ...(step.catchUp && { catchUp: { ...step.catchUp, nodes: step.catchUp.nodes.map(rename) } }),
   ...(step.action && { action: renameAction(step.action, rename) }),
 });
 
@@ -413,9 +424,9 @@ class Script {
 
   /**
    * Leaves exactly these faults in effect. The new ones begin before the old ones end, so that the
-   * cluster cannot recover in between.
+   * cluster cannot recover in between. A node that starts again is waited for up to `startShare` of the hold.
    */
-  changeTo(faults: readonly Fault[], begin = inject): void {
+  changeTo(faults: readonly Fault[], begin = inject, startShare = START): void {
     const wanted = new Map(faults.map((fault) => [inject(fault).id, fault]));
     for (const [id, fault] of wanted) {
       if (this.#active.includes(id)) continue;
@@ -425,7 +436,7 @@ class Script {
       this.add({ ...begin(fault), ...(limitMs && { limitMs }) });
     }
     for (const id of this.#active) {
-      if (!wanted.has(id)) this.add({ kind: "revert", id, limitMs: this.toMs(START) });
+      if (!wanted.has(id)) this.add({ kind: "revert", id, limitMs: this.toMs(startShare) });
     }
     this.#active = [...wanted.keys()];
   }
@@ -519,7 +530,7 @@ function planSteps(walk: Walk, input: PlanInput, cast: Cast): readonly PlannedSt
     const restarted = step.restarts.filter(
       (node) => !isHalted || step.present.includes(node) || changesVersion(step),
     );
-    const stopsNode = step.way === "killed" || step.restarts.length > 0;
+    const stopsNode = killsNodes(step) || step.restarts.length > 0;
     return {
       ...step,
       nodes,
@@ -555,7 +566,8 @@ function beginStep(script: Script, step: PlannedStep): void {
   // An action on several nodes is to find them all in the same state.
   const needsAllNodes = step.action?.when === "before" && step.action.nodes.length > 1;
   const followsOpenAction = step.hasUndo && script.openAction !== null;
-  const needsWholeCluster = step.emptiesNode || shutsDown || step.until === "service";
+  const needsWholeCluster =
+    step.emptiesNode || (shutsDown && !step.catchUp) || step.until === "service";
   if (needsWholeCluster || needsAllNodes || followsOpenAction) script.recover();
   if (step.action?.when === "before") startAction(script, step);
 
@@ -564,8 +576,41 @@ function beginStep(script: Script, step: PlannedStep): void {
     script.send("write", step.away, step.absentWrites, LOCAL_WRITE);
   }
 
-  if (step.isBusy) beginUnderLoad(script, step);
+  if (step.catchUp) beginInCatchUp(script, step, step.catchUp);
+  else if (step.isBusy) beginUnderLoad(script, step);
   else beginWithoutLoad(script, step);
+}
+
+/**
+ * Ends the step before, while the links to its nodes are slow and stop after some bytes. The restart of this
+ * step, or else its outage, comes when one has stopped. If none does, it comes after one hold.
+ */
+function beginInCatchUp(
+  script: Script,
+  step: PlannedStep,
+  { nodes: behind, bytes }: CatchUp,
+): void {
+  const { nodes, faults, restart, cast } = step;
+  const slow: Fault = {
+    f: "delay",
+    links: listLinks(nodes, behind),
+    latencyMs: script.toMs(LATENCIES["slow links"]),
+    catchUpBytes: bytes,
+  };
+  const interruption = restart ?? faults.at(-1);
+
+  // A fault spares a node that is still starting.
+  const stopped = killsNodes(step) ? step.away : step.restarted;
+  const stopsReturning = stopped.some((node) => behind.includes(node));
+  script.changeTo([slow], inject, stopsReturning ? 1 : START);
+  if (interruption !== undefined) {
+    script.changeTo([slow, interruption], (fault) => ({
+      ...inject(fault),
+      after: "catch-up",
+      withinMs: cast.holdMs,
+    }));
+  }
+  script.changeTo(faults);
 }
 
 /**
@@ -748,7 +793,7 @@ function applySettings(input: PlanInput, fault: Fault, turn: number): Fault {
   if (fault.f !== "kill" && fault.f !== "partition") return fault;
 
   const [drawn] = drawFaults([fault.f], { ...describeDraws(input), forMs: 1, turn });
-  if (fault.f === "kill" && drawn?.f === "kill" && drawn.signal) {
+  if (fault.f === "kill" && drawn?.f === "kill" && drawn.signal && !fault.silent) {
     return { signal: drawn.signal, ...fault };
   }
   if (fault.f === "partition" && drawn?.f === "partition" && drawn.mode) {

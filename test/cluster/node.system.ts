@@ -40,7 +40,8 @@ const PROMPT: NodeProgram = {
 function createNode(program: NodeProgram, dir: string, guardian: Guardian, port = 0): ClusterNode {
   return new ClusterNode({
     program,
-    spec: { name: "n1", index: 0, host: HOST, port, dataDir: dir, peers: [] },
+    describe: () => ({ name: "n1", index: 0, host: HOST, port, dataDir: dir, peers: [] }),
+    beforeStart: () => Promise.resolve(),
     clientAddress: { host: HOST, port: 0 },
     placement: {},
     hardware: createPlainHardware({}),

@@ -33,7 +33,8 @@ test.runIf(HAS_NAMESPACES)(
     const wasReady: { [port: string]: boolean } = {};
     const translation = new AddressTranslation({
       nodes,
-      clientsHost: null,
+      clientsHost: "198.18.0.254",
+      isPrivate: false,
       ports: [7001, 7002],
       links: null,
       async nft(_, rules) {
