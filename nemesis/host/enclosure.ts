@@ -14,7 +14,7 @@
  */
 
 import { once } from "node:events";
-import { existsSync, readFileSync, statSync, writeFileSync } from "node:fs";
+import { readFileSync, statSync, writeFileSync } from "node:fs";
 import { resolve } from "node:path";
 import { text as readAll } from "node:stream/consumers";
 import type { ResultPromise } from "execa";
@@ -50,6 +50,15 @@ export const TIMEOUT_PROGRAM = '"$(command -v gnutimeout || echo timeout)"';
 /** The descriptor with which the init process of a sandbox keeps its /etc/hosts open. */
 const HOSTS_DESCRIPTOR = 4;
 
+/** Ends a line of /etc/hosts that a sandbox with lines of its own leaves out, because it could contradict them. */
+export const ONLY_OUTSIDE = "# outside of sandboxes";
+
+const ADD_OWN_HOSTS = addHosts('"${2:-127.0.0.1 $1}"', {
+  target: '"$3"',
+  filter: `sed -e "\${2:+/${ONLY_OUTSIDE}/d}"`,
+  keepsOpen: true,
+});
+
 /**
  * Sets up a sandbox, and becomes its init process. The arguments are the host name, lines of
  * /etc/hosts, and three paths that programs will know as /etc/hosts, /proc and /dev/shm. The last
@@ -58,7 +67,7 @@ const HOSTS_DESCRIPTOR = 4;
 const SET_UP = `
 read -r pid _ </proc/self/stat
 mount -n -t proc proc /proc
-if { hostname "$1" || echo "$1" >/proc/sys/kernel/hostname; } 2>/dev/null; then ${addHosts('"${2:-127.0.0.1 $1}"', '"$3"', true)}; fi
+if { hostname "$1" || echo "$1" >/proc/sys/kernel/hostname; } 2>/dev/null; then ${ADD_OWN_HOSTS}; fi
 [ -z "$4" ] || mount -n --no-canonicalize --bind /proc "$4"
 [ -z "$5" ] || mount -n --no-canonicalize -t tmpfs -o nosuid kvtest "$5"
 echo "$pid"
@@ -90,15 +99,24 @@ exec "$timeout" --foreground 0 sh -c 'echo >&3; exec "$@" 3>&-' kvtest-sandbox "
 
 /**
  * Shell commands that add lines to /etc/hosts in this mount namespace, without a file that could be
- * left behind. `target` is where the result is mounted. With `keepsOpen`, the shell can still change it
- * through `HOSTS_DESCRIPTOR`.
+ * left behind.
  */
-export function addHosts(lines: string, target = "/etc/hosts", keepsOpen = false): string {
+export function addHosts(lines: string, options: HostsOptions = {}): string {
+  const { target = "/etc/hosts", filter = "cat", keepsOpen = false } = options;
   const open = keepsOpen ? `exec ${HOSTS_DESCRIPTOR}>>/sys/hosts; ` : "";
   return (
-    `if [ -f ${target} ]; then mount -n -t tmpfs kvtest /sys; (umask 022; echo ${lines} | cat - /etc/hosts >/sys/hosts); ` +
+    `if [ -f ${target} ]; then mount -n -t tmpfs kvtest /sys; (umask 022; { echo ${lines}; ${filter} /etc/hosts; } >/sys/hosts); ` +
     `mount -n --bind -o ro /sys/hosts ${target}; ${open}umount -n --lazy /sys; fi`
   );
+}
+
+interface HostsOptions {
+  /** Where the result is mounted. Default: /etc/hosts. */
+  readonly target?: string;
+  /** The command that prints the lines of a file that stay. Default: all stay. */
+  readonly filter?: string;
+  /** Whether the shell keeps the file open as `HOSTS_DESCRIPTOR`, through which it can be changed. Default: no. */
+  readonly keepsOpen?: boolean;
 }
 
 export class Enclosure {
@@ -152,7 +170,8 @@ export class Enclosure {
 
     // A sandbox has no file of its own if its image or this machine has none.
     const path = `/proc/${this.keeper.pid}/fd/${HOSTS_DESCRIPTOR}`;
-    if (this.#hosts === undefined || !this.#isOpen || !existsSync(path)) return;
+    if (this.#hosts === undefined || !this.#isOpen) return;
+    if (statSync(path, { throwIfNoEntry: false }) === undefined) return;
 
     const old = readFileSync(path, "utf8");
     writeFileSync(path, old.replace(this.#hosts, hosts).padEnd(old.length, "\n"), { flag: "r+" });

@@ -7,7 +7,7 @@
 
 import { existsSync, readFileSync } from "node:fs";
 import { errorMessage } from "../../checker/base/text.js";
-import { addHosts } from "../../nemesis/host/enclosure.js";
+import { addHosts, ONLY_OUTSIDE } from "../../nemesis/host/enclosure.js";
 import { listUserOptions } from "../../nemesis/host/privileges.js";
 import { findExecutable, runSystemTool, startDetached } from "../../nemesis/host/run-program.js";
 import { explainNoSandbox } from "../../nemesis/host/sandbox.js";
@@ -67,7 +67,10 @@ export function startInPrivateNetwork(
   stdio: "inherit" | "ignore" = "inherit",
 ) {
   // The names of the nodes go into /etc/hosts, because nodes may refer clients to these names.
-  const lines = Array.from({ length: NODES_MAX }, (_, i) => `${privateHostOf(i)} n${i + 1}`);
+  const lines = Array.from(
+    { length: NODES_MAX },
+    (_, i) => `${privateHostOf(i)} n${i + 1} ${ONLY_OUTSIDE}`,
+  );
   const hosts = lines.join("\n");
 
   // setpriv has the kernel kill the child when this process ends. This process may have ended even

@@ -6,9 +6,9 @@ export const MIX_MEANINGS: Readonly<Record<MixName | "takeovers" | "losses" | "l
   takeovers:
     "each node in turn is cut off, until the others serve every key. It measures the failover",
   quick: "only cuts, mostly between two messages, if the nodes talk over TCP on this machine",
-  usual: "also pauses, kills, one-way cuts and latency",
+  usual: "also pauses, kills, silent kills, one-way cuts and latency",
   busy: "clients compete; nodes lag, or die right after an acknowledgement",
-  bulk: "a node misses deletes and many writes; then all restart",
+  bulk: "a node misses deletes and many writes, and its catch-up is interrupted; then all restart",
   long: "three nodes in turn are down or cut off for ten seconds, without requests",
   waiting:
     "the majority is down or cut off for seconds while writes are open; on lists, counters or transactions if the store has them",

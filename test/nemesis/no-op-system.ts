@@ -15,6 +15,7 @@ const createNoOpTarget = (name: string): Target => ({
   name,
   kill: nothing,
   setVersion: () => undefined,
+  changeAddress: () => Promise.resolve({ from: "10.0.0.1", to: "10.0.0.2" }),
   terminate: nothing,
   start: nothing,
   pause: nothing,
@@ -48,6 +49,7 @@ export const FAULTS: readonly Fault[] = [
   { f: "add", who: ["n3"] },
   { f: "promote", who },
   { f: "upgrade", who },
+  { f: "new-address", who },
   { f: "action", name: "nothing", who },
 ];
 

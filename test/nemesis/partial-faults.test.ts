@@ -36,6 +36,7 @@ function createSystem(affected: readonly string[], allowed: string[] = []): Syst
       damage: async () => ({ description: "changed", restore: async () => undefined }),
       wipe: async () => 1,
       setVersion: () => void node.count++,
+      changeAddress: async () => ({ from: "10.0.0.1", to: "10.0.0.2" }),
       startedVersion: () => (node.count > 0 ? "new" : "previous"),
     };
   };

@@ -215,7 +215,7 @@ test("mistakes in actions and versions are refused", async () => {
       "invalid suite <dir>/kvtest.config.yaml:
       line 1: database.actions.compact.to: unknown node "n9" (expected one of n1, n2, n3)",
       "invalid suite <dir>/kvtest.config.yaml:
-      line 1: database.actions.kill: expected a name such as move-leader, and none of partition, kill, pause, delay, bandwidth, packet, crash-loop, rolling, starve, clock, disk, damage, wipe, remove, add, promote, upgrade, action, all, none, walk",
+      line 1: database.actions.kill: expected a name such as move-leader, and none of partition, kill, pause, delay, bandwidth, packet, crash-loop, rolling, starve, clock, disk, damage, wipe, remove, add, promote, upgrade, new-address, action, all, none, walk",
       "invalid suite <dir>/kvtest.config.yaml:
       line 1: database.actions.replace: expected a line of shell, { command, args }, a request such as { path: /compact } or { redis: BGSAVE }, a function, or { do, undo, wipe } with two of these",
       "invalid suite <dir>/kvtest.config.yaml:

@@ -145,7 +145,7 @@ test("with early snapshots, every mix has steps of that many writes, and restart
 
 test("if the database states no threshold, a node misses enough for a snapshot after 1,000 writes", async () => {
   const counts = listInstructions(drawWalks(await planStore({}), "bulk")).flatMap((one) =>
-    one.kind === "repeat" && one.request === "write-new" ? one.count! : [],
+    one.kind === "repeat" && one.request === "write-new" ? (one.count ?? []) : [],
   );
   expect(counts).toHaveLength(20);
   expect(Math.min(...counts)).toBeGreaterThan(1000);
@@ -155,7 +155,9 @@ test("a node misses as many writes as its database needs for a snapshot, and has
   const actions = listInstructions(
     drawWalks(await planStore({ writesUntilSnapshot: 20_000 }), "bulk"),
   );
-  const many = actions.filter((one) => one.kind === "repeat" && one.request === "write-new");
+  const many = actions.filter(
+    (one) => one.kind === "repeat" && one.request === "write-new" && one.count,
+  );
 
   expect(many).toHaveLength(20);
   for (const action of many) {

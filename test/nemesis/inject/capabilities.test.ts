@@ -41,6 +41,7 @@ test("a kind is supported if every node can apply and undo it", () => {
         "wipe",
         "terminate",
         "setVersion",
+        "changeAddress",
       ]),
     ],
     network: {

@@ -125,6 +125,9 @@ at 0s add n4 for 1s
 at 0s promote n2
 at 0s upgrade n1 to=previous for 1s
 at 0s action compact n1 for 1s
+at 0s new-address n1 silent for 1s
+at 0s kill n2 silent for 1s
+at 0s delay n1 > n3 latency=10ms catch-up=2k for 1s
 `;
   const faults = faultsOf(read(schedule)).map(({ fault }) => fault);
   expect(new Set(faults.map(({ f }) => f))).toEqual(new Set(FAULT_KINDS));
@@ -164,6 +167,9 @@ at 0s action compact n1 for 1s
     { who: ["n2"] },
     { f: "upgrade", to: "previous" },
     { f: "action", name: "compact", who: ["n1"] },
+    { f: "new-address", who: ["n1"], silent: true },
+    { f: "kill", who: ["n2"], silent: true },
+    { f: "delay", catchUpBytes: 2000 },
   ]);
 });
 
@@ -180,7 +186,7 @@ test("a fault can wait for an election", () => {
       "problems": [
         {
           "line": 1,
-          "text": "unknown event "lunch" (expected after election or after write)",
+          "text": "unknown event "lunch" (expected after election or after write or after catch-up)",
         },
       ],
     }
@@ -206,9 +212,9 @@ at 1s starve n1 share=3 for 1s`),
     [
       "1: n9: expected some of n1, n2, n3",
       "2: invalid time "soon" (expected a duration such as 2s, 500ms or 1m)",
-      "4: unknown fault "explode" (expected one of partition, isolate, cut, kill, pause, delay, bandwidth, packet, crash-loop, rolling, starve, clock, disk, damage, wipe, remove, add, promote, upgrade, action, heal)",
+      "4: unknown fault "explode" (expected one of partition, isolate, cut, kill, pause, delay, bandwidth, packet, crash-loop, rolling, starve, clock, disk, damage, wipe, remove, add, promote, upgrade, new-address, action, heal)",
       "4: latency=fast: expected a time such as 50ms or 2s",
-      "5: unknown parameter "colour" (expected signal)",
+      "5: unknown parameter "colour" (expected signal, silent)",
       "5: "heal" has no effect: no such fault is active then",
       "6: begins at 30000 ms, after the end of the run (20000 ms)",
       "7: "kill n1": expected at TIME FAULT, such as "at 2s kill leader for 1s"",

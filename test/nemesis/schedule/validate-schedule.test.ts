@@ -34,7 +34,7 @@ test("every problem of a file is reported with its location", () => {
       "faults[0]: 7 is not an object",
       "faults[1].atMs: -1 is not a number of at least 0 ms",
       "faults[1].forMs: "x" is not a number of at least 0 ms",
-      "faults[1].fault.f: "flood" is not one of partition, kill, pause, delay, bandwidth, packet, crash-loop, rolling, starve, clock, disk, damage, wipe, remove, add, promote, upgrade, action",
+      "faults[1].fault.f: "flood" is not one of partition, kill, pause, delay, bandwidth, packet, crash-loop, rolling, starve, clock, disk, damage, wipe, remove, add, promote, upgrade, new-address, action",
       "faults[2].fault.who: [] is not a non-empty list",
       "faults[3].fault.who[0]: "n9" is not one of n1, n2, n3, n4, n5",
       "faults[4].fault.pattern: "star" is not one of one, halves, majority, minority, majorities-ring, bridge, one-way, leader, minority-third, clients, by-hand",
