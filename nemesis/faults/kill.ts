@@ -43,8 +43,9 @@ export function findSilenceProblem(
   { signal, silent }: KillOptions,
 ): string | null {
   if (silent !== true) return null;
-  if (signal === "SIGTERM")
+  if (signal === "SIGTERM") {
     return "a node that gets SIGTERM closes its connections, so it cannot be silent";
+  }
   return canVanish === true ? null : `no way to kill a node in silence: ${NO_SILENCE.why}`;
 }
 

@@ -96,6 +96,8 @@ export class InjectionContext {
   readonly heldCatchUps = new Set<LinkName>();
   readonly #leaderTimeoutMs: number;
   readonly #nodes = new Map<NodeName, SharedFault<NodeFault>>();
+  /** As in `NodeFaultOptions`. */
+  readonly #starts = new Map<NodeName, () => void>();
   readonly #sharedFaults = new Map<string, SharedFault<unknown>>();
   readonly #repeaters = new Set<Repeater>();
 
@@ -121,6 +123,7 @@ export class InjectionContext {
     const created = createNodeFault(target, {
       operationTimeoutMs: this.operationTimeoutMs,
       journal: this.journal,
+      starts: this.#starts,
     });
     this.#nodes.set(target.name, created);
     return created;
@@ -249,6 +252,11 @@ export class InjectionContext {
     if (prolongs !== undefined && node.isRequested(prolongs)) return null;
     if (DOWN.some((state) => node.isRequested(state))) {
       return `${target.name} is down already`;
+    }
+
+    // A node that must catch up to become ready would never do so.
+    if ([...this.heldCatchUps].some(({ to }) => to === target.name)) {
+      this.#starts.get(target.name)?.();
     }
 
     // Wait for any other fault that is restarting the node, or letting it leave or join.

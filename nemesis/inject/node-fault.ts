@@ -5,7 +5,7 @@
 
 import { recordStops } from "../host/signal.js";
 import type { UndoJournal } from "../host/undo-journal.js";
-import type { Target } from "../system.js";
+import type { NodeName, Target } from "../system.js";
 import { REAL_TIME, type Time } from "../time.js";
 import { poll, withTimeout } from "../timeout.js";
 import { type PreviousState, SharedFault } from "./shared-fault.js";
@@ -23,12 +23,14 @@ export interface NodeFaultOptions {
   readonly operationTimeoutMs: number;
   /** Records processes before they are stopped. */
   readonly journal: UndoJournal;
+  /** While the node starts, this has under its name the function that ends the wait until it is ready. */
+  readonly starts: Map<NodeName, () => void>;
 }
 
 /** Creates the shared state of a node, which turns each change into calls of its target. */
 export function createNodeFault(
   target: Target,
-  { operationTimeoutMs, journal }: NodeFaultOptions,
+  { operationTimeoutMs, journal, starts }: NodeFaultOptions,
 ): SharedFault<NodeFault> {
   const run = (
     name: "kill" | "vanish" | "terminate" | "start" | "pause" | "resume",
@@ -44,6 +46,15 @@ export function createNodeFault(
     await run("pause");
   };
 
+  /** Resolves when the latest start has succeeded or failed, even if nobody has waited for that. */
+  let startEnded: Promise<unknown> = Promise.resolve();
+  const start = async (): Promise<void> => {
+    const abandoned = new Promise<void>((abandon) => starts.set(target.name, abandon));
+    const starting = run("start");
+    startEnded = starting.catch(() => undefined);
+    await Promise.race([starting, abandoned]).finally(() => starts.delete(target.name));
+  };
+
   return new SharedFault<NodeFault>({
     select: (values) => DOWN.find((down) => values.includes(down)) ?? values[0] ?? null,
     async apply(value, before) {
@@ -54,12 +65,13 @@ export function createNodeFault(
           await run("resume");
         }
         await run(METHODS[value]);
+        await startEnded;
         stops.end();
         return;
       }
 
       const kind = await findCurrentFault(target, before);
-      if (isDown(kind)) await run("start");
+      if (isDown(kind)) await start();
       if (value === "paused") await pause();
       else if (kind === "paused") await run("resume");
       if (value === null) stops.end();

@@ -88,8 +88,9 @@ function explainNoNewAddress({
   network,
   survivesNewAddress,
 }: ProcessSupportOptions): string | null {
-  if (survivesNewAddress !== true)
+  if (survivesNewAddress !== true) {
     return "the definition does not list new-address under `survives`";
+  }
   return network === "namespaces"
     ? null
     : "only --network namespaces can change the address of a node";

@@ -424,9 +424,9 @@ class Script {
 
   /**
    * Leaves exactly these faults in effect. The new ones begin before the old ones end, so that the
-   * cluster cannot recover in between. A node that starts again is waited for up to `startShare` of the hold.
+   * cluster cannot recover in between.
    */
-  changeTo(faults: readonly Fault[], begin = inject, startShare = START): void {
+  changeTo(faults: readonly Fault[], begin = inject): void {
     const wanted = new Map(faults.map((fault) => [inject(fault).id, fault]));
     for (const [id, fault] of wanted) {
       if (this.#active.includes(id)) continue;
@@ -436,7 +436,7 @@ class Script {
       this.add({ ...begin(fault), ...(limitMs && { limitMs }) });
     }
     for (const id of this.#active) {
-      if (!wanted.has(id)) this.add({ kind: "revert", id, limitMs: this.toMs(startShare) });
+      if (!wanted.has(id)) this.add({ kind: "revert", id, limitMs: this.toMs(START) });
     }
     this.#active = [...wanted.keys()];
   }
@@ -599,10 +599,7 @@ function beginInCatchUp(
   };
   const interruption = restart ?? faults.at(-1);
 
-  // A fault spares a node that is still starting.
-  const stopped = killsNodes(step) ? step.away : step.restarted;
-  const stopsReturning = stopped.some((node) => behind.includes(node));
-  script.changeTo([slow], inject, stopsReturning ? 1 : START);
+  script.changeTo([slow]);
   if (interruption !== undefined) {
     script.changeTo([slow, interruption], (fault) => ({
       ...inject(fault),

@@ -1,6 +1,6 @@
 /** Injects and reverts the faults of one trial, and records them and their outages. */
 
-import { takeWhile } from "es-toolkit";
+import { difference, takeWhile } from "es-toolkit";
 import { findAbsentNodes } from "../../nemesis/absent-nodes.js";
 import { type Fault, listClients, nameFault, type TimedFault } from "../../nemesis/fault.js";
 import {
@@ -105,9 +105,16 @@ export class TrialFaults {
     return this.#running.size === 0;
   }
 
-  /** Whether the fault hits a node that is still coming back from an earlier one. */
+  /**
+   * Whether the fault hits a node that is still coming back from an earlier one. That is no obstacle
+   * while a delay waits for its catch-up.
+   */
   hitsReturningNode(fault: Fault): boolean {
-    const listNodes = (one: Fault) => ("who" in one && one.who !== "leader" ? one.who : []);
+    const catchingUp = [...this.#running].flatMap(({ fault: one }) =>
+      one.f === "delay" && one.catchUpBytes !== undefined ? one.links.map(({ to }) => to) : [],
+    );
+    const listNodes = (one: Fault): readonly string[] =>
+      "who" in one && one.who !== "leader" ? difference(one.who, catchingUp) : [];
     return [...this.#running]
       .filter((one) => one.reverting.signal.aborted && one.fault.f !== "action")
       .some((earlier) => listNodes(earlier.fault).some((node) => listNodes(fault).includes(node)));

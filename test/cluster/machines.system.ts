@@ -110,6 +110,17 @@ describe.runIf(HAS_NAMESPACES)("a catch-up", () => {
     expect(history).toContain('"interrupts":{"from":"n1","to":"n3"}');
   });
 
+  test.each([
+    ["aside", 0, "1 interrupted catch-up"],
+    ["in-place", 1, "half a snapshot"],
+  ])("is interrupted before the node is ready, which writes %s", async (where, expected, text) => {
+    const env = { SNAPSHOT: where, LISTENS: "caught-up" };
+    const { exitCode, output } = await runStore(env, interrupt(RESTART));
+
+    expect(exitCode, output).toBe(expected);
+    expect(output).toContain(text);
+  });
+
   test("that is over before its limit is not counted, however many heartbeats follow", async () => {
     const { exitCode, output, history } = await runStore(
       {},
