@@ -121,6 +121,11 @@ export interface Mix {
    * Give it to a further mix only if `npm run bench:gate` gets no worse.
    */
   readonly isSearch?: true;
+  /**
+   * Set if its walks end with a new address of one node, where the definition promises that. A peer that
+   * has kept the old address forgets it when it restarts, so the check of the walk must come first.
+   */
+  readonly endsWithNewAddress?: true;
   /** Whether it tests a promise of the definition, so that no time limit lets a pass do without it. */
   readonly isPromised?: (allowed: Allowed) => boolean;
   /** Set if its walks can fail a gate only for such a promise, so that no pass needs one otherwise. */
@@ -238,6 +243,7 @@ export const MIXES = {
     },
     neededSteps: [0, 1],
     isSearch: true,
+    endsWithNewAddress: true,
   },
   // Restarts and leases. Most of its cuts only hold messages, since TCP is slow to go on after a loss.
   usual: {
@@ -251,6 +257,7 @@ export const MIXES = {
     },
     neededSteps: [0, 1],
     isSearch: true,
+    endsWithNewAddress: true,
     effects: () => ["partition", "kill", "pause", "delay", "new-address"],
   },
   // Races, reads at a lagging node, writes that are sent twice or half done, and logs that are buffered.
@@ -288,6 +295,7 @@ export const MIXES = {
     },
     neededSteps: [0, 1],
     isSearch: true,
+    endsWithNewAddress: true,
   },
   // Faults after which a leader may stay in office, although the others would do better without it.
   partial: {
@@ -680,12 +688,11 @@ export function drawWalk(input: PlanInput, cast: Cast, request: WalkRequest): Tr
   const { seed, nodes } = input.test;
   const turned = nodes.map((_, i) => nodes[(i + (isAimed ? number : 0)) % nodes.length]!);
 
-  const build = (steps: readonly WalkStep[]): Trial =>
-    buildWalk(
-      input,
-      { holdMs: cast.holdMs, steps: allowed.hasFiles ? steps : steps.map(spareOthers) },
-      cast,
-    );
+  const last = listNewAddresses(input, allowed, request);
+  const build = (steps: readonly WalkStep[]): Trial => {
+    const own = allowed.hasFiles ? steps : steps.map(spareOthers);
+    return buildWalk(input, { holdMs: cast.holdMs, steps: [...own, ...last] }, cast);
+  };
   const hasEffect = (steps: readonly WalkStep[]): boolean => {
     const faults = build(steps).actions.flatMap((one) => (one.kind === "inject" ? one.fault : []));
     return effect === undefined || listEffects(faults).includes(effect);
@@ -719,6 +726,22 @@ export function drawWalk(input: PlanInput, cast: Cast, request: WalkRequest): Tr
     return build(isShort ? kept : addInterruptions(kept, interruptions));
   }
   throw new Error(`no walk of the mix ${mix} has the fault ${effect}`);
+}
+
+/** The step that `endsWithNewAddress` adds, if any. The nodes take turns from one walk to the next. */
+function listNewAddresses(
+  { test: { nodes, seed } }: PlanInput,
+  { faults }: Allowed,
+  { mix, number }: WalkRequest,
+): readonly WalkStep[] {
+  const { endsWithNewAddress }: Mix = MIXES[mix];
+  if (!endsWithNewAddress || !faults.includes("new-address")) return [];
+
+  const order = shuffle(nodes, createDraw(seed, 0, "new address"), "nodes");
+  const node = order[(Object.keys(MIXES).indexOf(mix) + number) % nodes.length]!;
+  const step = takeAway([node], nodes, { way: "up", absentWrites: 0, until: "write" });
+  const present = nodes.length === 1 ? nodes : step.present;
+  return [{ ...step, present, restarts: [node], restartAs: "new address" }];
 }
 
 /** How the test can interrupt a catch-up. A store in memory must have caught up before any node is killed. */

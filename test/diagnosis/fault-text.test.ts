@@ -66,6 +66,8 @@ const DESCRIPTIONS: readonly (readonly [Fault, string])[] = [
   [{ f: "add", who }, "n1 and n2 added to the cluster"],
   [{ f: "promote", who }, "n1 and n2 promoted to leader"],
   [{ f: "upgrade", who }, "n1 and n2 restarted with the new version"],
+  [{ f: "kill", who, silent: true }, "SIGKILL n1 and n2 in silence"],
+  [{ f: "new-address", who }, "SIGKILL n1 and n2, restart at a new address"],
   [{ f: "action", name: "compact", who }, "compact on n1 and n2"],
 ];
 

@@ -47,6 +47,15 @@ test("addresses change only if the definition promises that, and otherwise a pas
   expect(listGaps(PLAIN)).toContain("new-address");
 });
 
+test("each node in turn ends a walk with a new address, so that no restart of its peers hides that", () => {
+  const lastSteps = drawWalks(MOVING, "usual")
+    .slice(0, 3)
+    .map(({ walk }) => walk!.steps.at(-1)!);
+
+  expect(lastSteps.map(({ restartAs }) => restartAs)).toEqual(Array(3).fill("new address"));
+  expect(lastSteps.flatMap(({ restarts }) => restarts).sort()).toEqual(["n1", "n2", "n3"]);
+});
+
 test("that promise adds no share to a search, but a pass needs its effect", () => {
   const shares = listShares(MOVING);
   expect(shares.map(({ name }) => name)).toEqual(listShares(PLAIN).map(({ name }) => name));
