@@ -1,6 +1,6 @@
 /** The faults that need both the processes of a node and its network: it vanishes, or gets another address. */
 
-import type { SilenceCounts, Target } from "../../nemesis/system.js";
+import type { AddressChange, SilenceCounts, Target } from "../../nemesis/system.js";
 import type { ClusterNetwork } from "./network.js";
 import type { ClusterNode } from "./node.js";
 
@@ -13,6 +13,13 @@ export function createMachineFaults(
   const { machines } = network;
   if (machines === undefined) return {};
 
+  const changeAddress = async (): Promise<AddressChange> => {
+    const change = await machines.changeAddress(node.name);
+    const hosts = network.place(node.name).sandbox!.hosts!;
+    await Promise.all(all.map(({ options }) => options.runner.replaceHosts(hosts)));
+    return change;
+  };
+
   let silence: SilenceCounts | null = null;
   return {
     // The next start of the node ends its silence.
@@ -20,11 +27,6 @@ export function createMachineFaults(
       silence = await machines.vanish(node.name, () => node.kill());
     },
     countSilence: () => silence,
-    changeAddress: async () => {
-      const change = await machines.changeAddress(node.name);
-      const hosts = network.place(node.name).sandbox!.hosts!;
-      await Promise.all(all.map(({ options }) => options.runner.replaceHosts(hosts)));
-      return change;
-    },
+    ...(node.options.program.survivesNewAddress === true && { changeAddress }),
   };
 }

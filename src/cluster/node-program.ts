@@ -67,6 +67,8 @@ export interface NodeProgram {
   readonly usesOnlyLinks?: boolean;
   /** Whether the nodes may assume that they all run on 127.0.0.1. Default: false. */
   readonly expectsLoopback?: boolean;
+  /** Whether a node may return at another address. Default: no. */
+  readonly survivesNewAddress?: boolean;
   /** Restricts who may connect to the nodes. By default anybody may. */
   readonly closed?: ClusterDefinition["closed"];
   /** Sets up the hardware faults of a node. @throws when this machine does not support them */

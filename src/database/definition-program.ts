@@ -129,6 +129,7 @@ export function createExternalProgram(options: ExternalProgramOptions): NodeProg
     closed: database.closed,
     describeNode: (name) => ({ ...resolveNode(database, name), mayExit: database.mayExit }),
     expectsLoopback: database.network !== "namespaces",
+    survivesNewAddress: database.survives?.includes("new-address"),
     readyBy: "polling",
     readyTimeoutMs,
     isReady: async (node, timeoutMs) => {

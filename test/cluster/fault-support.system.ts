@@ -31,7 +31,7 @@ test("a started cluster supports what was stated", async () => {
       hasLeader: true,
       more: [],
     });
-    expect(withoutReasons(describeSupport(cluster.system))).toEqual(stated);
+    expect(withoutReasons(describeSupport(cluster.system))).toEqual(withoutReasons(stated));
     expect(await cluster.system.leader?.()).toBe("n1");
   } finally {
     await cluster.stop();
