@@ -583,7 +583,8 @@ function beginStep(script: Script, step: PlannedStep): void {
 
 /**
  * Ends the step before, while the links to its nodes are slow and stop after some bytes. The restart of this
- * step, or else its outage, comes when one has stopped. If none does, it comes after one hold.
+ * step, or else its outage, comes when one has stopped. If none does within one hold, it is left out, because
+ * a restart may repair what a node has got wrong in a catch-up that is over.
  */
 function beginInCatchUp(
   script: Script,
@@ -604,7 +605,7 @@ function beginInCatchUp(
     script.changeTo([slow, interruption], (fault) => ({
       ...inject(fault),
       after: "catch-up",
-      withinMs: cast.holdMs,
+      limitMs: cast.holdMs,
     }));
   }
   script.changeTo(faults);
@@ -715,6 +716,9 @@ function endStep(script: Script, step: PlannedStep): void {
   if (step.faults.some((one) => one.f === "disk" && one.failure.kind !== "slow")) {
     script.revertAll();
   }
+
+  // An outage that has waited for a catch-up in vain must not stand in for the same one of the next step.
+  if (step.catchUp) script.changeTo([]);
 
   // The writes that were open are answered, or tried again.
   if (until === "seconds of open writes") script.recover();

@@ -152,7 +152,9 @@ export class TrialFaults {
    */
   noteWrite(tookMs: number): void {
     const faults = this.#injected;
-    const acceptsAny = faults.some(({ after, withinMs }) => after && withinMs === undefined);
+    const acceptsAny = faults.some(
+      ({ after, withinMs }) => after && after !== "catch-up" && withinMs === undefined,
+    );
     const mayBeOnDisk = faults.some(
       ({ fault }) =>
         fault.f === "disk" && fault.failure.kind === "slow" && tookMs >= fault.failure.delayMs,

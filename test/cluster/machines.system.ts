@@ -121,7 +121,7 @@ describe.runIf(HAS_NAMESPACES)("a catch-up", () => {
     expect(output).toContain(text);
   });
 
-  test("that is over before its limit is not counted, however many heartbeats follow", async () => {
+  test("that is over before its limit is left alone, however many heartbeats follow", async () => {
     const { exitCode, output, history } = await runStore(
       {},
       interrupt(RESTART.replace("500", "90000")),
@@ -129,6 +129,7 @@ describe.runIf(HAS_NAMESPACES)("a catch-up", () => {
 
     expect(exitCode, output).toBe(0);
     expect(output).not.toContain("interrupted catch-up");
+    expect(history.match(/"f":"kill","phase":"begin"/g)).toHaveLength(1);
     expect(history).toContain("no catch-up had more than 90,000 bytes");
   });
 });

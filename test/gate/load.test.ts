@@ -139,7 +139,7 @@ tests:
       "line 10: tests[1].run.json: not supported in a suite (use kvtest ci --json)",
       "line 10: tests[1].run.read-repair: unknown option (expected one of workload, time-limit, operations, …, via)",
       "line 4: tests[0].run: invalid value for --write-quorum: "9" (expected 0..2 follower acknowledgements, "majority" or "all")",
-      "line 4: tests[0].run: invalid value for --nemesis: "floods" (expected some of partition, kill, pause, …, upgrade or "all" or "none")",
+      "line 4: tests[0].run: invalid value for --nemesis: "floods" (expected some of partition, kill, pause, …, new-address or "all" or "none")",
     ]
   `);
   expect(await problemsOf("kvtest.config.yaml", "tests:\n  - name: [\n")).toEqual([

@@ -90,7 +90,7 @@ test("the links are slow before the node returns, and the next fault waits until
       fault: { f: "delay", catchUpBytes: 700, links: [{ to: "n1" }, { to: "n1" }] },
     },
     { kind: "revert" },
-    { kind: "inject", fault: { f: "kill", who: ["n1"] }, after: "catch-up", withinMs: 2000 },
+    { kind: "inject", fault: { f: "kill", who: ["n1"] }, after: "catch-up", limitMs: 2000 },
   ]);
 });
 

@@ -70,10 +70,11 @@ test("every fault kind is tested", () => {
   expect(FAULTS.map(({ f }) => f)).toEqual(FAULT_KINDS);
 });
 
-/** A result says which fault of a disk it was. */
+/** A result says which fault of a disk it was, and has words of its own for a new address. */
 const NAMES: Readonly<Record<string, string>> = {
   disk: "full disk",
   damage: "power failure during a write",
+  "new-address": "change of address",
 };
 
 for (const fault of FAULTS) {
