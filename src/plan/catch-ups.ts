@@ -21,6 +21,8 @@ const VICTIMS = ["the node", "the node", "the node", "another", "the others"] as
 
 /** How far the catch-up gets, for each write that was missed. A key and its value have about 30 bytes. */
 const BYTES_PER_WRITE = [10, 20, 20, 40];
+/** A gate may have only one large snapshot, which must not end before its limit. So only this share of its writes counts. */
+const SNAPSHOT_SHARE = 0.25;
 /** A single heartbeat has fewer bytes. */
 const BYTES_MIN = 500;
 
@@ -61,8 +63,9 @@ function drawInterruption(absence: WalkStep, options: InterruptionOptions): Walk
   const away = victim === "the node" ? absence.away : [pickOne(absence.present, pick("source"))];
   const restarted = victim === "the others" ? absence.present : away;
 
-  const writes =
-    absence.until === "snapshot" ? writesUntilSnapshot : Math.min(writesUntilSnapshot, MANY_WRITES);
+  const many = Math.min(writesUntilSnapshot, MANY_WRITES);
+  const ofSnapshot = Math.ceil(SNAPSHOT_SHARE * writesUntilSnapshot);
+  const writes = absence.until === "snapshot" ? Math.max(many, ofSnapshot) : many;
   const bytes = Math.max(BYTES_MIN, writes * pickOne(BYTES_PER_WRITE, pick("bytes")));
   return {
     way,
