@@ -1,10 +1,16 @@
 /** Says how a fault came, where a defect may depend on that. */
 
+import type { Json } from "../../checker/base/json.js";
 import { fieldsOf } from "../../checker/run/run-record.js";
-import type { RecordedFault } from "./spans.js";
+
+/** The value of the begin event of a fault, and its end event if it has one. */
+interface FaultRecord {
+  readonly done: Json;
+  readonly end: { readonly value: Json } | null;
+}
 
 /** Such as ` (in silence, while n3 catches up from n1)`, or "". */
-export function describeCircumstances({ done, end }: RecordedFault): string {
+export function describeCircumstances({ done, end }: FaultRecord): string {
   const { silent, interrupts } = fieldsOf(done);
   // The silence is measured, and the end of the fault has the result.
   const wasSilent = silent === true && fieldsOf(end?.value)["wasSilent"] !== false;
