@@ -35,6 +35,7 @@ import { finishSentence, markKey, type Phrase, type Sentence } from "../../check
 import { readCutLinks, readTargets } from "../../nemesis/absent-nodes.js";
 import type { TestSpec } from "../core/test-spec.js";
 import { NO_FAULT } from "../core/trial.js";
+import { describeCircumstances } from "./circumstances.js";
 import { groupCuts } from "./cuts.js";
 import {
   formatDuration,
@@ -396,7 +397,8 @@ function describeStates(
 ): Sentence {
   const nodes = readRunRecord(history)?.nodes ?? [];
   const phrases = listInEffect(start, faults).map((fault) => {
-    const state = describeState(fault, nodes, findRevert(fault).index <= start.last);
+    const isOver = findRevert(fault).index <= start.last;
+    const state = describeState(fault, nodes, isOver) + describeCircumstances(fault);
     // A power failure that drops nothing has still killed the node.
     const effect = fault.kind === "damage" ? "a change to the files" : "effect";
     const lack = fieldsOf(fault.done)["action"] === fault.kind ? "success" : effect;
@@ -436,6 +438,7 @@ function describeState(fault: RecordedFault, nodes: readonly string[], isOver: b
 
   if (targets !== "") {
     const killed = signal === "SIGTERM" ? "stopped with SIGTERM" : "killed";
+    if (kind === "new-address") return `${targets} killed and restarted at a new address`;
     if (kind === "kill") return `${targets} ${killed}${isOver ? " and restarted" : ""}`;
     if (kind === "pause") return `${targets} paused`;
     if (kind === "wipe") return `${targets} wiped`;

@@ -7,6 +7,7 @@ import type { Remark } from "../../checker/run/run-record.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import type { KnownDefect } from "../core/traits.js";
 import { UNCOUNTED_MESSAGES } from "../core/trial.js";
+import { listMissedEvents } from "../plan/rare-events.js";
 import type { ClusterRecord, RunSummary } from "../record/cluster.js";
 import { acceptKnown } from "../record/known.js";
 import {
@@ -198,9 +199,15 @@ function joinSearch(
     return { ...unknown, outline: { ...unknown.outline, untested } };
   }
 
+  const missed = listMissedEvents(joined.outline.reached, scope.untested);
   const remarks =
     verdict.status === "valid"
-      ? [...listGapsOfService(scope, records, joined), ...scope.untested, ...verdict.untested]
+      ? [
+          ...listGapsOfService(scope, records, joined),
+          ...missed,
+          ...scope.untested,
+          ...verdict.untested,
+        ]
       : [];
   const [withoutTurn, others] = partition(remarks, ({ why }) => why === NO_TURN);
   const untested = [

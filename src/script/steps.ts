@@ -10,7 +10,7 @@ import { EDGE_CASES, type EdgeCase } from "../../checker/edge-cases.js";
 import type { History } from "../../checker/history/operation.js";
 import type { ShownOperation } from "../../checker/linearizability/details.js";
 import { valueWritten } from "../../checker/model/register.js";
-import { readRunRecord } from "../../checker/run/run-record.js";
+import { fieldsOf, readRunRecord } from "../../checker/run/run-record.js";
 import { toShownOperation } from "../diagnosis/format.js";
 import { collectFaults } from "../diagnosis/spans.js";
 import type { IllustratedViolation } from "../diagnosis/violations.js";
@@ -326,7 +326,7 @@ function tellFaults(
     ]);
   });
   const others = faults
-    .map(({ kind }) => kind)
+    .map(({ kind, done }) => (kind === "kill" && fieldsOf(done)["silent"] ? "silent kill" : kind))
     .filter((kind) => !["kill", "pause", "partition"].includes(kind));
   return {
     steps,

@@ -94,6 +94,7 @@ const WAYS = {
   "cut off": "exchange no messages with the others",
   disconnected: "the same, and their connections are reset, so that messages on their way are lost",
   killed: "are killed, and start again with the next step",
+  vanished: "the same, and [no connection is closed](../faults.md#nodes-that-vanish)",
   paused: "are stopped with SIGSTOP",
   "paused and cut off": "both. They wake up while they are still cut off",
   "cannot send": "hear the others, who do not hear them",
@@ -115,7 +116,9 @@ const WAYS = {
 const RESTARTS = {
   restart: "SIGKILL, and a new start",
   "graceful restart": "SIGTERM, and a new start",
-  "power failure": "a restart that may lose what was not synced",
+  "silent restart": "a restart that [closes no connection](../faults.md#nodes-that-vanish)",
+  "new address": "a restart at [another address](../faults.md#new-addresses)",
+  "power failure": "a silent restart that may lose what was not synced",
   "torn write": "a power failure during a sync, which loses only a part of that",
   "flipped bit": "a restart with a flipped bit in a file",
   "truncated file": "a restart without the last 64 bytes of a file",
@@ -175,6 +178,10 @@ test("the reference has every word of a walk", async () => {
         [
           "`after slow syncs`",
           "syncs are slow from before a write until the restart. With any way but `up`, write `as leader after slow syncs`: the leader then takes the part of the first node, and only the others are slow. It excludes `under load`",
+        ],
+        [
+          "`after 1000 bytes of a catch-up of n3`",
+          "n3 returns from the step before over slow links, which stop when it has got so much of its [catch-up](../faults.md#catch-ups). The restart of the step, or else its outage, comes then. It is left out if no link has stopped within one wait. It excludes the two parts above",
         ],
         ["`RESTART n3`", "[these nodes restart](#restarts) when the step begins"],
         [

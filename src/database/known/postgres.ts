@@ -175,6 +175,8 @@ function startScript(
     listen_addresses: host,
     ...SERVER_OPTIONS,
     max_wal_senders: "20",
+    // A replica learns that its primary has vanished only when it next reports, by default after 10 s.
+    wal_receiver_status_interval: "1s",
     ...settings,
   };
   const create =

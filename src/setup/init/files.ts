@@ -5,6 +5,7 @@ import { isObject } from "../../../checker/base/json.js";
 import { pinLibrary } from "../../cluster/client-libraries.js";
 import { RAW_LOGS_MARK } from "../../cluster/log-secrets.js";
 import { listWorkflowSteps } from "../../cluster/packages.js";
+import { givesPeersByName } from "../../cluster/peer-names.js";
 import { hideSecrets } from "../../core/secrets.js";
 import type { DatabaseDefinition } from "../../database/definition.js";
 import type { KnownDatabase } from "../../database/known/built-in.js";
@@ -34,6 +35,9 @@ ${listSettings(database)
 
 const ABOUT_POWER = `  # If it syncs each write before it acknowledges it, this line tests that:
   # survives: [power-failure]
+`;
+
+const ABOUT_ADDRESSES = `  # Its nodes know each other by name. If one may return at another address, as a pod does, add new-address to survives.
 `;
 
 const ABOUT_SNAPSHOTS = `  # If it takes snapshots or compacts a log, lower its threshold in its start command to at most 100 writes, and state that here:
@@ -184,6 +188,7 @@ export function formatOwnSuite(
 
   const offers = [
     learned.survives === undefined ? ABOUT_POWER : "",
+    givesPeersByName(learned) && !learned.survives?.includes("new-address") ? ABOUT_ADDRESSES : "",
     learned.writesUntilSnapshot === undefined ? ABOUT_SNAPSHOTS : "",
   ];
   return `# \`kvtest run\` tests this database, and \`kvtest ci\` searches it for bugs. After a change: \`kvtest doctor\`.
