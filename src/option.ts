@@ -78,6 +78,35 @@ export function option(help: string, schema: z.ZodType, meta: OptionMeta = {}): 
   return whole.meta({ ...readMeta(schema), ...meta, description: help });
 }
 
+/** The calls of the library that programs have made, and that have not ended. */
+let callsOfPrograms = 0;
+
+/** The command line and the library share their validation. During this work, its messages name options and not flags. */
+export async function speakToProgram<Result>(work: () => Promise<Result>): Promise<Result> {
+  callsOfPrograms++;
+  try {
+    return await work();
+  } finally {
+    callsOfPrograms--;
+  }
+}
+
+export const toFlag = (name: string): string => `--${toKebabCase(name)}`;
+
+/** An option as the user writes it: `--time-limit`, or `timeLimit` in a program. */
+export function nameOption(name: string): string {
+  if (callsOfPrograms === 0) return toFlag(name);
+  return name === "db" ? "database" : name;
+}
+
+/** The same within a sentence, where a name without dashes would be taken for a word. */
+export const spell = (name: string): string =>
+  callsOfPrograms === 0 ? toFlag(name) : `\`${nameOption(name)}\``;
+
+/** The same as a field: `time-limit`, or `timeLimit` in a program. */
+export const nameField = (name: string): string =>
+  callsOfPrograms === 0 ? toKebabCase(name) : name;
+
 /** Writes a value as on the command line, where lists and pairs have commas. */
 export const formatValue = (value: unknown): string =>
   typeof value === "object" && value !== null && !Array.isArray(value)
@@ -96,26 +125,28 @@ export const findOption = (shape: Options, written: string): string | undefined 
 
 /**
  * Validates the values of these options, and ignores other names. An invalid value adds a problem
- * and is replaced by the default, so that validation can go on. `prefix` is what precedes a name on
- * the command line.
+ * and is replaced by the default, so that validation can go on. `write` gives a name its form in
+ * messages.
  */
 export function readOptions<Shape extends Options>(
   shape: Shape,
   given: Given,
   problems: string[],
-  prefix = "--",
+  write: (name: string) => string = nameOption,
 ): Values<Shape> {
   const entries = Object.entries(shape).map(([name, schema]) => {
     const value = given[name] ?? given[toKebabCase(name)];
     const parsed = schema.safeParse(value);
     if (parsed.success) return [name, parsed.data];
-    problems.push(
-      invalidValue(prefix + toKebabCase(name), formatValue(value), parsed.error.issues[0]!.message),
-    );
+    problems.push(invalidValue(write(name), formatValue(value), parsed.error.issues[0]!.message));
     return [name, schema.parse(undefined)];
   });
   return Object.fromEntries(entries) as Values<Shape>; // each was parsed by its schema
 }
+
+/** Such as `--set workload.keys`. */
+export const nameSetting = (name: string, prefix = ""): string =>
+  `${spell("set")} ${prefix}${toKebabCase(name)}`;
 
 /** Validates a single flag. Returns undefined if there is no text, or after adding a problem. */
 export const parseValue = <Value>(
@@ -123,7 +154,8 @@ export const parseValue = <Value>(
   text: unknown,
   schema: z.ZodType<Value>,
   problems: string[],
-): Value | undefined => readOptions({ "": schema.optional() }, { "": text }, problems, flag)[""];
+): Value | undefined =>
+  readOptions({ "": schema.optional() }, { "": text }, problems, () => flag)[""];
 
 /**
  * Like `readOptions`, for `--set`. A name that is not in `shape` is a problem too. `owner` says in
@@ -140,10 +172,12 @@ export function readSettings<Shape extends Options>(
     if (value !== undefined && findOption(shape, name) === undefined) {
       const expected =
         names.length === 0 ? `${owner} has no settings` : `${owner} has ${names.join(", ")}`;
-      problems.push(invalidValue("--set", `${prefix}${name}=${formatValue(value)}`, expected));
+      problems.push(
+        invalidValue(nameOption("set"), `${prefix}${name}=${formatValue(value)}`, expected),
+      );
     }
   }
-  return readOptions(shape, given, problems, `--set ${prefix}`);
+  return readOptions(shape, given, problems, (name) => nameSetting(name, prefix));
 }
 
 /**

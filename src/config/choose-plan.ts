@@ -16,10 +16,12 @@ import { listFaults, type Plan, type Trial } from "../core/trial.js";
 import {
   formatValue,
   type GivenOptions,
+  nameOption,
   parseValue,
   readOptions,
   readSettings,
   someOf,
+  spell,
 } from "../option.js";
 import type { PlanInput } from "../plan/cast.js";
 import { describeDraws, findKinds, listUsualPatterns } from "../plan/drawn-faults.js";
@@ -45,10 +47,10 @@ export function readNemesis(
   const written = nemesis.join();
   const known = someOf([...DRAWN_KINDS, ...actions], 'or "all" or "none"');
   const faults =
-    written === "none" ? [] : (parseValue("--nemesis", written, known, problems) ?? []);
+    written === "none" ? [] : (parseValue(nameOption("nemesis"), written, known, problems) ?? []);
   if (script !== undefined && options["nemesis"] !== undefined) {
     problems.push(
-      `--faults ${script} cannot be combined with --nemesis ${written} (a schedule names all its faults, so leave these out of nemesis)`,
+      `${spell("faults")} ${script} cannot be combined with ${spell("nemesis")} ${written} (a schedule names all its faults, so leave these out of nemesis)`,
     );
   }
 
@@ -57,7 +59,7 @@ export function readNemesis(
   for (const [name, value] of Object.entries(givenSettings)) {
     if (name in FAULT_SETTINGS && !findKinds(name).some((kind) => nemesis.includes(kind))) {
       problems.push(
-        `--set ${name}=${formatValue(value)} requires --nemesis ${findKinds(name).join(" or ")}`,
+        `${spell("set")} ${name}=${formatValue(value)} requires ${spell("nemesis")} ${findKinds(name).join(" or ")}`,
       );
     }
   }
@@ -82,9 +84,10 @@ export function readNemesis(
       LINK_KINDS.includes(kind) && (kind !== "partition" || partitions.join() !== "clients"),
   );
   if (nodes.length < 2 && needsPeers.length > 0 && leaseMs === undefined) {
-    const or = needsPeers.join() === "partition" ? ", or --set partition.patterns=clients" : "";
+    const or =
+      needsPeers.join() === "partition" ? `, or ${spell("set")} partition.patterns=clients` : "";
     problems.push(
-      `--nemesis ${written} requires --nodes 2 or more${or} (a single node has no peers)`,
+      `${spell("nemesis")} ${written} requires ${spell("nodes")} 2 or more${or} (a single node has no peers)`,
     );
   }
 
@@ -167,7 +170,7 @@ export function findPlanProblems(
   for (const client of new Set(faults.flatMap(({ fault }) => listClients(fault)))) {
     if (numberOfClient(client) >= concurrency) {
       problems.push(
-        `a fault hits ${client}, which requires --concurrency ${numberOfClient(client) + 1} or more (clients count from 0)`,
+        `a fault hits ${client}, which requires ${spell("concurrency")} ${numberOfClient(client) + 1} or more (clients count from 0)`,
       );
     }
   }

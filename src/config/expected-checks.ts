@@ -7,6 +7,7 @@ import { checkerForWorkload } from "../../checker/workload/workload.js";
 import type { ConfiguredDatabase, DatabaseSupport, Promised } from "../core/database.js";
 import { readExpected } from "../core/expectation.js";
 import type { TestSpec, WorkloadInfo } from "../core/test-spec.js";
+import { nameOption, spell } from "../option.js";
 import type { Workload } from "../workload/workload.js";
 
 type ChosenChecks = Pick<
@@ -49,7 +50,7 @@ export function chooseExpectedChecks(
   if (promises.always !== undefined) {
     if (expectedChecks.length > 0) {
       problems.push(
-        `--expect ${expect?.join()}: the workload decides what these nodes must provide (expected only limits)`,
+        `${spell("expect")} ${expect?.join()}: the workload decides what these nodes must provide (expected only limits)`,
       );
     }
     return { check, expectedChecks: [checker ?? "linearizable", ...promises.always], ...limited };
@@ -171,10 +172,10 @@ function findExpectProblems(
       .flatMap((parsed) => (parsed.kind === "problem" ? parsed.problem : []));
   }
 
-  const problems = wrongModels.map((problem) => `--expect: ${problem}`);
+  const problems = wrongModels.map((problem) => `${nameOption("expect")}: ${problem}`);
   if (undecided.length > 0) {
     problems.push(
-      `--expect ${undecided.join(",")} cannot be checked with --workload ${name} (expected ${expected})`,
+      `${spell("expect")} ${undecided.join(",")} cannot be checked with ${spell("workload")} ${name} (expected ${expected})`,
     );
   }
   if (expectedChecks.includes("converges") && !canDump(support, workload) && checker !== null) {

@@ -14,6 +14,7 @@ import type { Trial } from "../core/trial.js";
 import { parseTrials } from "../directory/config-file.js";
 import { isDirectory } from "../directory/files.js";
 import { readTrials } from "../directory/run-directory.js";
+import { nameOption, spell } from "../option.js";
 import type { PlanInput } from "../plan/cast.js";
 import { repeatWalk } from "../plan/repeat-walk.js";
 import { buildWalk } from "../plan/walk.js";
@@ -51,7 +52,7 @@ export function readWrittenTrials(
       problems: schedule.problems.map((problem) => `${locate(problem.line)}: ${problem.text}`),
     };
   };
-  if (isStatement(faults)) return parse(faults, () => "--faults");
+  if (isStatement(faults)) return parse(faults, () => nameOption("faults"));
 
   // In the current directory, the path stays as the user wrote it, because problems quote it.
   const path = cwd === "." ? faults : resolve(cwd, faults);
@@ -75,7 +76,8 @@ function planWalk(text: string, input: PlanInput): ParseResult<readonly Trial[]>
   const written = listCleanLines(text).flatMap((line) => line.split(";"));
   const { lines, turns } = upgradeWalk(written, input.test.nodes);
   const walk = parseWalk(lines, input.test.nodes);
-  if (!walk.ok) return { ok: false, problems: walk.problems.map((one) => `--faults: ${one}`) };
+  if (!walk.ok)
+    return { ok: false, problems: walk.problems.map((one) => `${nameOption("faults")}: ${one}`) };
 
   const first = buildWalk(input, walk.value);
   const others = range(1, turns).map((turn) => repeatWalk(first, input, { turn }));
@@ -85,6 +87,6 @@ function planWalk(text: string, input: PlanInput): ParseResult<readonly Trial[]>
 /** `--faults partition` is an easy mistake for `--nemesis partition`, so it gets a hint. */
 function describeMissingFile(path: string, faults: string): string {
   const isKind = DRAWN_KINDS.some((kind) => kind === faults.split(",")[0]);
-  const hint = isKind ? ` (for kinds of faults, use --nemesis ${faults})` : "";
-  return `--faults ${path}: no such file${hint}`;
+  const hint = isKind ? ` (for kinds of faults, use ${spell("nemesis")} ${faults})` : "";
+  return `${spell("faults")} ${path}: no such file${hint}`;
 }

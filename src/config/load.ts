@@ -15,7 +15,14 @@ import type { DatabasePreset } from "../database/definition.js";
 import { parseDefinition } from "../database/definition-schema.js";
 import { DATABASES } from "../database/known/catalogue.js";
 import { createMaelstromDatabase, findNodeProgram } from "../maelstrom/create-database.js";
-import { createPreset, describeByPath, findPresetCall, type Given } from "../option.js";
+import {
+  createPreset,
+  describeByPath,
+  findPresetCall,
+  type Given,
+  nameOption,
+  spell,
+} from "../option.js";
 import { createReference, REFERENCE } from "../reference/reference.js";
 import { NEMESIS_OPTIONS, normalizeOptions, splitSettings, withOptions } from "./options.js";
 import { findSuiteFile, locateIn, readConfigFile } from "./read-file.js";
@@ -151,7 +158,7 @@ export async function loadDatabase(
   if (!name.startsWith(MAELSTROM_PREFIX)) return loadFile(name, cwd, outer);
 
   const file = findNodeProgram(name.slice(MAELSTROM_PREFIX.length), cwd);
-  if (file === null) return refuse(invalidValue("--db", name, "no such program"));
+  if (file === null) return refuse(invalidValue(nameOption("db"), name, "no such program"));
   return succeed(createMaelstromDatabase({ file, args: [] }), name);
 }
 
@@ -203,7 +210,9 @@ async function loadFile(
   const file = resolve(cwd, name);
   if (!existsSync(file) || extname(file) === "") {
     const expected = `expected one of ${NAMES}, or the file of a definition or test such as ./mydb.ts`;
-    return refuse(invalidValue("--db", name, /[/\\.]/.test(name) ? "no such file" : expected));
+    return refuse(
+      invalidValue(nameOption("db"), name, /[/\\.]/.test(name) ? "no such file" : expected),
+    );
   }
 
   const inFile = (...problems: readonly string[]) =>
@@ -221,7 +230,7 @@ async function loadFile(
   const [first, ...others] = tests;
   if (others.some(({ database }) => database !== first?.database)) {
     return inFile(
-      "its tests use different databases (choose one with --db NAME, --db FILE or --db reference)",
+      `its tests use different databases (choose one with ${spell("db")} NAME, ${spell("db")} FILE or ${spell("db")} reference)`,
     );
   }
 

@@ -23,6 +23,8 @@ import {
   type Inputs,
   integer,
   list,
+  nameField,
+  nameOption,
   option,
   orWord,
   SWITCH,
@@ -214,7 +216,7 @@ export function normalizeOptions(
 
     const name = findOption(TEST_OPTIONS, written);
     if (name === undefined) {
-      const known = Object.keys(TEST_OPTIONS).map(toKebabCase).join(", ");
+      const known = Object.keys(TEST_OPTIONS).map(nameField).join(", ");
       report(describeField([written], `unknown option (expected one of ${known})`));
     } else if (options.has(name)) {
       report(describeField([written], "is set twice"));
@@ -243,7 +245,7 @@ function readPairs(
 ): Given {
   if (typeof value === "object" && value !== null && !Array.isArray(value)) return { ...value };
 
-  const flag = `--${toKebabCase(name)}`;
+  const flag = nameOption(name);
   const texts = [value].flat().map(String);
   const pairs = new Map<string, string>();
   for (const pair of name === "set" ? texts.flatMap(splitPairs) : texts) {
@@ -324,7 +326,7 @@ export function splitSettings({ set = {} }: GivenOptions): {
 /** The options as arguments of `kvtest run`, for people to copy. No program reads them. */
 export const formatOptions = (options: GivenOptions): readonly string[] =>
   Object.entries(options).flatMap(([name, value]) => {
-    const flag = `--${toKebabCase(name)}`;
+    const flag = nameOption(name);
     if (value === undefined || value === false) return [];
     if (name !== "set" && name !== "nodeCommand") {
       return value === true ? [flag] : [flag, formatValue(value)];

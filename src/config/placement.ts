@@ -6,7 +6,15 @@ import { invalidValue, toKebabCase } from "../../checker/base/text.js";
 import type { Database, Placement } from "../core/database.js";
 import { nameNodes } from "../core/test-spec.js";
 import { UsageError } from "../core/usage-error.js";
-import { formatValue, type Given, type GivenOptions, readOptions, type Values } from "../option.js";
+import {
+  formatValue,
+  type Given,
+  type GivenOptions,
+  nameOption,
+  readOptions,
+  spell,
+  type Values,
+} from "../option.js";
 import { REFERENCE } from "../reference/reference.js";
 import { REFERENCE_OPTIONS } from "../reference/settings.js";
 import { CLUSTER_OPTIONS, HOST_OPTIONS, PLACEMENT_OPTIONS, splitSettings } from "./options.js";
@@ -18,16 +26,17 @@ const HOST_NAME = /^[\w][\w.:@%-]*$/;
  * become arguments of `ssh` and others.
  */
 function findHostProblems({ hosts, via }: Partial<Values<typeof HOST_OPTIONS>>): readonly string[] {
-  if (hosts === undefined) return via === undefined ? [] : [`--via "${via}" requires --hosts`];
+  if (hosts === undefined)
+    return via === undefined ? [] : [`${spell("via")} "${via}" requires ${spell("hosts")}`];
 
   const problems: string[] = [];
   if (!hosts.every((name, i) => HOST_NAME.test(name) && hosts.indexOf(name) === i)) {
     const expected = "expected different names of hosts, such as db-1,db-2,db-3";
-    problems.push(invalidValue("--hosts", hosts.join(), expected));
+    problems.push(invalidValue(nameOption("hosts"), hosts.join(), expected));
   }
   if (via?.includes("{}") === false) {
     const expected = "expected a command with {} for the name of the host, such as ssh {}";
-    problems.push(invalidValue("--via", via, expected));
+    problems.push(invalidValue(nameOption("via"), via, expected));
   }
   return problems;
 }
@@ -43,11 +52,11 @@ export function readPlacement(options: GivenOptions, problems: string[]): Placem
   problems.push(...findHostProblems(read));
   if (hosts !== undefined && (nodes ?? hosts).length !== hosts.length) {
     problems.push(
-      `--nodes ${nodes?.length} does not match --hosts, which names ${hosts.length} (each host runs one node)`,
+      `${spell("nodes")} ${nodes?.length} does not match ${spell("hosts")}, which names ${hosts.length} (each host runs one node)`,
     );
   }
   if (hosts !== undefined && read.network !== undefined) {
-    problems.push(`--network ${read.network} cannot be combined with --hosts`);
+    problems.push(`${spell("network")} ${read.network} cannot be combined with ${spell("hosts")}`);
   }
 
   return {
@@ -79,7 +88,7 @@ export function readDatabaseSettings(
     const other = settings.get(written) ?? settings.get(name) ?? value;
     if (formatValue(other) !== formatValue(value)) {
       problems.push(
-        `--set ${written}=${formatValue(other)} contradicts --${written} ${formatValue(value)} (expected one of them)`,
+        `${spell("set")} ${written}=${formatValue(other)} contradicts ${spell(name)} ${formatValue(value)} (expected one of them)`,
       );
     }
 
@@ -88,7 +97,7 @@ export function readDatabaseSettings(
       settings.set(written, value);
     } else {
       problems.push(
-        `--${written} applies to the reference store only, not to ${database} (--db ${REFERENCE} selects it)`,
+        `${spell(name)} applies to the reference store only, not to ${database} (${spell("db")} ${REFERENCE} selects it)`,
       );
     }
   }

@@ -13,7 +13,7 @@ import { DRAWN_KINDS } from "../../nemesis/schedule/draw-faults.js";
 import { HAZARDS, type Hazard } from "../core/database.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import type { TestSpec } from "../core/test-spec.js";
-import { formatValue, type GivenOptions } from "../option.js";
+import { formatValue, type GivenOptions, spell } from "../option.js";
 import type { PlanInput } from "../plan/cast.js";
 import { PLANNED_KINDS, ROLLING_UPGRADE } from "../plan/named-trials.js";
 import { findUnsupportedKinds, readNemesis } from "./choose-plan.js";
@@ -166,7 +166,8 @@ export function chooseAllFaults(target: FaultTarget, problems: string[]): FaultC
   const possible = listPossibleFaults(target);
   const promised = possible.filter(({ keepsExpectations }) => keepsExpectations);
   const faults = promised.length > 0 ? promised : possible;
-  if (faults.length === 0) problems.push("--nemesis all: this cluster supports no faults");
+  if (faults.length === 0)
+    problems.push(`${spell("nemesis")} all: this cluster supports no faults`);
 
   const { options } = target.loaded;
   const isDrawn = target.database.writeSchedule !== undefined;

@@ -10,7 +10,7 @@ import { HIDDEN } from "../core/secrets.js";
 import type { ParseResult, RunConfig, SuiteTestReference, TestSpec } from "../core/test-spec.js";
 import { PLAIN_VALUE } from "../database/configure.js";
 import { readConfig, readTrials } from "../directory/run-directory.js";
-import { formatValue, type GivenOptions } from "../option.js";
+import { formatValue, type GivenOptions, spell } from "../option.js";
 import { isBuiltIn, loadDatabase, refuse } from "./load.js";
 import { withOptions } from "./options.js";
 import { hasOwnCode, restoreTest } from "./resolve-test.js";
@@ -63,22 +63,24 @@ export async function loadRecordedTest(
   const { test, suite } = recorded;
   const { name, isAttached, image, messages } = test.database;
   if (isAttached === true) {
-    return refuse(`${name} was running already: test it again with --endpoints`);
+    return refuse(`${name} was running already: test it again with ${spell("endpoints")}`);
   }
 
   if (db === undefined && needsUserCode(test)) {
     if (suite !== undefined) {
       return refuse(
-        `the test has code from a suite: allow it to run with --db ${quoteArgument(suite.file)}`,
+        `the test has code from a suite: allow it to run with ${spell("db")} ${quoteArgument(suite.file)}`,
       );
     }
     if (hasOwnCode(test)) {
-      return refuse("the test has code of its own: name the file that exports it with --db FILE");
+      return refuse(
+        `the test has code of its own: name the file that exports it with ${spell("db")} FILE`,
+      );
     }
     const what =
       messages === "maelstrom"
-        ? "its program with --db maelstrom:PROGRAM"
-        : "its definition with --db FILE";
+        ? `its program with ${spell("db")} maelstrom:PROGRAM`
+        : `its definition with ${spell("db")} FILE`;
     return refuse(`${name} is not built in: name ${what}`);
   }
 
@@ -89,13 +91,15 @@ export async function loadRecordedTest(
   if (!found.ok) return found;
 
   const mismatch = findMismatch(test, found.value);
-  if (mismatch !== null) return refuse(`--db ${quoteArgument(db ?? name)} ${mismatch}`);
+  if (mismatch !== null) return refuse(`${spell("db")} ${quoteArgument(db ?? name)} ${mismatch}`);
 
   const loaded = withOptions(found.value, options);
   const hasPrograms =
     loaded.options["dbBin"] !== undefined || loaded.options["dbImage"] !== undefined;
   if (image !== undefined && !hasPrograms) {
-    return refuse(`its programs were those of an image: add --db-image ${quoteArgument(image)}`);
+    return refuse(
+      `its programs were those of an image: add ${spell("dbImage")} ${quoteArgument(image)}`,
+    );
   }
   return restoreRecorded(loaded, recorded);
 }

@@ -12,7 +12,15 @@ import type { ResolvedTest, TestSource } from "../core/resolved-test.js";
 import { isRegister, type ParseResult, type TestSpec } from "../core/test-spec.js";
 import { estimateDuration, type Trial } from "../core/trial.js";
 import { requireValue } from "../core/usage-error.js";
-import { choice, type Given, parseValue, readOptions, readSettings } from "../option.js";
+import {
+  choice,
+  type Given,
+  nameOption,
+  parseValue,
+  readOptions,
+  readSettings,
+  spell,
+} from "../option.js";
 import type { PlanInput } from "../plan/cast.js";
 import { namesSearch } from "../plan/shares.js";
 import { createStandardPlan } from "../plan/standard-plan.js";
@@ -260,7 +268,9 @@ function chooseWorkload(
   const settings = splitSettings(options).workload;
   if (own !== undefined) {
     if ((options["workload"] ?? own.name) !== own.name) {
-      problems.push(invalidValue("--workload", name, `the test has its own, ${own.name}`));
+      problems.push(
+        invalidValue(nameOption("workload"), name, `the test has its own, ${own.name}`),
+      );
     }
     if (database.workloads !== undefined) {
       problems.push(`${database.info.name} supports only its own workloads`);
@@ -286,7 +296,7 @@ function createWorkload(
   problems: string[],
 ): Workload | null {
   const names = workloads === undefined ? [...WORKLOADS.keys()] : Object.keys(workloads);
-  if (parseValue("--workload", name, choice(names), problems) === undefined) return null;
+  if (parseValue(nameOption("workload"), name, choice(names), problems) === undefined) return null;
 
   const preset = workloads === undefined ? WORKLOADS.get(name) : undefined;
   const given = readSettings(preset?.options ?? {}, settings, problems, {
@@ -311,7 +321,9 @@ function createWorkload(
   // Compare-and-set is left out where there is none, and by default where it is not atomic.
   const hasCas = support.operations.includes("cas");
   if (values["cas"] === true && !hasCas) {
-    problems.push(`--set workload.cas=on: ${support.lacks?.["cas"] ?? "the client has no cas"}`);
+    problems.push(
+      `${spell("set")} workload.cas=on: ${support.lacks?.["cas"] ?? "the client has no cas"}`,
+    );
   }
   const isWanted = values["cas"] === true || Number(Reflect.get(values["mix"] ?? {}, "cas")) > 0;
   return preset.create(
@@ -361,7 +373,7 @@ function explainUnsupportedWorkload(
     (others.length === 0
       ? "it supports no workload of kvtest"
       : `expected one of ${others.join(", ")}`);
-  return `--workload ${workload.name} requires a client with ${formatList(missing)}, which ${info.title ?? info.name} does not have (${hint})`;
+  return `${spell("workload")} ${workload.name} requires a client with ${formatList(missing)}, which ${info.title ?? info.name} does not have (${hint})`;
 }
 
 /** Whether the test has a workload or checkers that only its file can bring. */

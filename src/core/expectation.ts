@@ -8,6 +8,7 @@ import { levelNamed } from "../../checker/isolation/levels.js";
 import { CHECK_NAMES, type CheckName } from "../../checker/judge.js";
 import type { OperationKind } from "../../checker/run/performance-details.js";
 import { FAULT_KINDS } from "../../nemesis/fault-kinds.js";
+import { spell } from "../option.js";
 
 const COMPARISONS = ["<=", ">=", "<", ">", "="] as const;
 
@@ -188,7 +189,7 @@ export function readExpected(text: string, hasLevels: boolean, problems: string[
   const expectations = text.split(",").flatMap((part) => {
     const expectation = parseExpectation(part);
     if (expectation.kind !== "problem") return expectation;
-    problems.push(`--expect ${expectation.problem}`);
+    problems.push(`${spell("expect")} ${expectation.problem}`);
     return [];
   });
 

@@ -27,6 +27,7 @@ import {
 } from "../cluster/installed-program.js";
 import type { LaunchCommand, NodeSpec } from "../cluster/launch.js";
 import { hasContainers, resolveLaunchCommand } from "../cluster/node-definition.js";
+import { spell } from "../option.js";
 import type { DatabaseDefinition } from "./definition.js";
 import { describePrevious } from "./node-definitions.js";
 
@@ -146,20 +147,22 @@ function requireProgramsIn(dir: string, { name, programs = [] }: DatabaseDefinit
     .filter((command) => !command.includes("/"));
   const present = commands.filter((command) => existsSync(join(dir, command)));
   if (commands.length > 0 && present.length === 0) {
-    throw new ProgramError(`--db-bin ${dir}: expected a directory with ${commands.join(" or ")}`);
+    throw new ProgramError(
+      `${spell("dbBin")} ${dir}: expected a directory with ${commands.join(" or ")}`,
+    );
   }
 
   const isProgram = (file: string): boolean => findExecutable(file) === resolve(dir, file);
   if (commands.length === 0 && !readdirSync(dir).some(isProgram)) {
     throw new ProgramError(
-      `--db-bin ${dir}: expected a directory with the programs of ${name}, but it has none`,
+      `${spell("dbBin")} ${dir}: expected a directory with the programs of ${name}, but it has none`,
     );
   }
 
   const skipped = present.find((command) => !isProgram(command));
   if (skipped !== undefined) {
     throw new ProgramError(
-      `--db-bin ${dir}: ${skipped} is not executable (chmod +x ${join(dir, skipped)})`,
+      `${spell("dbBin")} ${dir}: ${skipped} is not executable (chmod +x ${join(dir, skipped)})`,
     );
   }
 }

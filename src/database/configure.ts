@@ -17,8 +17,17 @@ import { hasContainers, listNodes, resolveNode } from "../cluster/node-definitio
 import type { ConfiguredDatabase, DatabaseSupport, Placement, Promised } from "../core/database.js";
 import { addSecrets, HIDDEN, hideSecrets, isSecretName, showValues } from "../core/secrets.js";
 import { NODES_MAX, nameNodes, type TestSpec } from "../core/test-spec.js";
-import type { DescribeField } from "../option.js";
-import { choice, formatValue, type Given, integer, parseValue, readSettings } from "../option.js";
+import {
+  choice,
+  type DescribeField,
+  formatValue,
+  type Given,
+  integer,
+  nameOption,
+  parseValue,
+  readSettings,
+  spell,
+} from "../option.js";
 import { listActions } from "./actions.js";
 import {
   type DatabaseDefinition,
@@ -81,7 +90,11 @@ export function applySettings(
   for (const [name, value] of isPreset ? [] : Object.entries(texts)) {
     if (/^\d+\.\.\d+$/.test(value)) {
       problems.push(
-        invalidValue("--set", `${name}=${value}`, "expected one value; kvtest sweep takes ranges"),
+        invalidValue(
+          nameOption("set"),
+          `${name}=${value}`,
+          "expected one value; kvtest sweep takes ranges",
+        ),
       );
     }
   }
@@ -147,27 +160,27 @@ export function placeNodes(
   };
   refuse(
     placement.simulated === true,
-    `--simulate applies to the reference store only, not to ${name} (--db reference selects it)`,
+    `${spell("simulate")} applies to the reference store only, not to ${name} (${spell("db")} reference selects it)`,
   );
 
   const unattachable = {
-    "--hosts": isOnHosts || undefined,
-    "--db-bin": placement.bin,
-    "--db-image": placement.image,
+    hosts: isOnHosts || undefined,
+    dbBin: placement.bin,
+    dbImage: placement.image,
   };
-  for (const [flag, value] of Object.entries(unattachable)) {
+  for (const [option, value] of Object.entries(unattachable)) {
     refuse(
       attach !== undefined && value !== undefined,
-      `${flag} cannot be combined with --endpoints`,
+      `${spell(option)} cannot be combined with ${spell("endpoints")}`,
     );
   }
   refuse(
     isOnHosts && (bin ?? image) !== undefined,
-    `--hosts cannot use the programs of ${bin ?? image}: they must be installed on the hosts`,
+    `${spell("hosts")} cannot use the programs of ${bin ?? image}: they must be installed on the hosts`,
   );
   refuse(
     placement.bin !== undefined && placement.image !== undefined,
-    "--db-bin cannot be combined with --db-image",
+    `${spell("dbBin")} cannot be combined with ${spell("dbImage")}`,
   );
 
   const named = attach
@@ -178,7 +191,11 @@ export function placeNodes(
     refuse(named.length === 0, `${name} has no nodes to test (expected one with "role: replica")`);
     refuse(
       named.length > 0 && (count ?? named.length) !== named.length,
-      invalidValue("--nodes", String(count), `${name} has ${named.length}: ${named.join(", ")}`),
+      invalidValue(
+        nameOption("nodes"),
+        String(count),
+        `${name} has ${named.length}: ${named.join(", ")}`,
+      ),
     );
   }
 
@@ -198,7 +215,7 @@ export function placeNodes(
     listNodes(definition, "helper", "task").length > 0;
   refuse(
     isOnHosts && needsThisMachine,
-    "--hosts cannot be combined with compose, port, ports or helpers in the definition",
+    `${spell("hosts")} cannot be combined with compose, port, ports or helpers in the definition`,
   );
 
   for (const field of ["clientNodes", "writeNodes"] as const) {
@@ -248,7 +265,7 @@ export function placeNodes(
   const network = required ?? placement.network ?? suggested;
   refuse(
     !isOnHosts && (placement.network ?? network) !== network,
-    invalidValue("--network", placement.network ?? "", `${name} requires ${network}`),
+    invalidValue(nameOption("network"), placement.network ?? "", `${name} requires ${network}`),
   );
   return { nodes, network };
 }

@@ -26,7 +26,7 @@ import { quoteInLine } from "../cluster/shell-line.js";
 import { readInput } from "../core/inputs.js";
 import { addSecrets, declareSecrets, isSecretName, showValues } from "../core/secrets.js";
 import type { ParseResult } from "../core/test-spec.js";
-import { type DescribeField, describeByPath } from "../option.js";
+import { type DescribeField, describeByPath, nameOption } from "../option.js";
 import { listActionSteps } from "./actions.js";
 import { addressTo, toLaunchTemplate } from "./after-start.js";
 import { translateCompose } from "./compose/compose.js";
@@ -149,7 +149,7 @@ export function expandDefinition(
     )
     .map((name) =>
       invalidValue(
-        "--set",
+        nameOption("set"),
         `${name}=${settings[name]}`,
         isMisspelt(name)
           ? `${expected}, in just that spelling`

@@ -6,6 +6,7 @@
 import { mapValues, uniq, uniqBy } from "es-toolkit";
 import { formatList, invalidValue } from "../../checker/base/text.js";
 import type { NodeDefinition } from "../cluster/launch.js";
+import { nameOption } from "../option.js";
 import type { DatabaseDefinition } from "./definition.js";
 import { findTemplates } from "./templates/protocols.js";
 
@@ -142,7 +143,7 @@ export function reviewQuorumSettings(
       const fix = `list it under "settings", and write {${name}} where it belongs`;
       problems.push(
         invalidValue(
-          "--set",
+          nameOption("set"),
           `${name}=${value}`,
           `${name} stands in ${fields}, and may not mean the same there; ${fix}`,
         ),

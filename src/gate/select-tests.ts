@@ -8,6 +8,7 @@ import { type KeptWalk, readKeptWalks } from "../config/kept-walks.js";
 import { loadSuite, type Suite, type SuiteTest } from "../config/suite.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import { UsageError } from "../core/usage-error.js";
+import { spell } from "../option.js";
 import { findSeedOfPart, type Part, readWantedPart, WHOLE } from "../record/parts.js";
 import { findUnfinished } from "../record/results-file.js";
 import { readSearchFlags, WALKING_TIME } from "../search/flags.js";
@@ -96,13 +97,13 @@ export async function selectSuite(
   if (named.length === 0) {
     const names = suite.tests.flatMap((test) => [test.name, ...listTrials(test)]).join(", ");
     throw new UsageError("no test selected:", [
-      `no test contains --only "${flags.only}" (expected part of: ${names})`,
+      `no test contains ${spell("only")} "${flags.only}" (expected part of: ${names})`,
     ]);
   }
   const tests = selectPart(named, part ?? WHOLE);
   if (tests.length === 0) {
     throw new UsageError("no test selected:", [
-      `--shard ${flags.shard ?? "from the environment"}: no test is left for this part (use fewer parts)`,
+      `${spell("shard")} ${flags.shard ?? "from the environment"}: no test is left for this part (use fewer parts)`,
     ]);
   }
 

@@ -14,7 +14,7 @@ import { hideSecrets } from "../core/secrets.js";
 import type { TestSpec } from "../core/test-spec.js";
 import { UsageError } from "../core/usage-error.js";
 import { escapeInvisible } from "../diagnosis/format.js";
-import { readOptions } from "../option.js";
+import { readOptions, spell } from "../option.js";
 import { REFERENCE } from "../reference/reference.js";
 
 /** The open files of kvtest itself, including the connections that slow clients open in addition. */
@@ -102,7 +102,7 @@ function requireLinux(tests: readonly ResolvedTest[]): void {
       throw new NeedsLinux(`this test of ${database.name} requires Linux`, tests);
     }
     if (process.platform === "win32") {
-      const hint = database.name === REFERENCE ? " (with --simulate it needs none)" : "";
+      const hint = database.name === REFERENCE ? ` (with ${spell("simulate")} it needs none)` : "";
       throw new NeedsLinux(
         `Windows lacks the signals with which this test controls its nodes${hint}`,
         tests,
@@ -159,7 +159,7 @@ export async function chooseNetwork(
   // Root can create the namespaces of the nodes from here.
   if (ofMachine === null && canMount()) return network;
   throw new UsageError(CANNOT_RUN, [
-    `${database.name === REFERENCE ? "--network namespaces" : database.name} requires a network namespace for each node: ${obstacle.why}`,
+    `${database.name === REFERENCE ? `${spell("network")} namespaces` : database.name} requires a network namespace for each node: ${obstacle.why}`,
     `to fix it: ${describeFix(obstacle)}`,
   ]);
 }

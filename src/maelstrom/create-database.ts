@@ -19,6 +19,7 @@ import {
   formatValue,
   integer,
   list,
+  nameOption,
   option,
   orWord,
   readSettings,
@@ -100,7 +101,7 @@ export function createMaelstromDatabase(program: Program, observer?: ClusterObse
       if (nodes.some((node) => CLIENT_NAME.test(node))) {
         problems.push(
           invalidValue(
-            "--nodes",
+            nameOption("nodes"),
             nodes.join(","),
             "expected names such as n1,n2,n3; c1, c2, ... are clients",
           ),

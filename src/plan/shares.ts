@@ -20,6 +20,7 @@ import {
   SLOW_DISK,
   type Trial,
 } from "../core/trial.js";
+import { nameOption, spell } from "../option.js";
 import { awaitWrites, type Cast, createCast, type PlanInput } from "./cast.js";
 import {
   describeDraws,
@@ -218,10 +219,12 @@ export function createSearchPlan(input: PlanInput, problems: string[]): Plan {
   const expected = `expected "not" and one of ${SHARE_NAMES.join(", ")}; to leave out a fault, list it under withoutFaults in the definition`;
   for (const name of names.filter((one) => one.startsWith(EXCLUSION))) {
     const isKnown = SHARE_NAMES.includes(name.slice(EXCLUSION.length));
-    if (!isKnown) problems.push(invalidValue("--trials", name, expected));
+    if (!isKnown) problems.push(invalidValue(nameOption("trials"), name, expected));
   }
   if (shares.length === 0) {
-    problems.push(`--trials ${names.join()} leaves no trial that this database and test allow`);
+    problems.push(
+      `${spell("trials")} ${names.join()} leaves no trial that this database and test allow`,
+    );
   }
 
   const hasSlowDisks = shares.some(({ effects }) => effects.includes(SLOW_DISK));

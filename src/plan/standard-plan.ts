@@ -28,6 +28,7 @@ import {
   type TrialResult,
   UNCOUNTED_MESSAGES,
 } from "../core/trial.js";
+import { nameOption, spell } from "../option.js";
 import {
   assumeLeader,
   awaitWrites,
@@ -501,7 +502,9 @@ function select(
     });
     const known = [...new Set(plan.map(({ name }) => name))].join(", ");
     if (own.length + borrowed.length === 0) {
-      problems.push(invalidValue("--trials", text, `expected all, or a part of: ${known}`));
+      problems.push(
+        invalidValue(nameOption("trials"), text, `expected all, or a part of: ${known}`),
+      );
     }
     return own.length > 0 ? own : borrowed;
   };
@@ -523,7 +526,7 @@ function select(
 
   if (problems.length === 0 && chosen.every(({ obstacle }) => obstacle !== undefined)) {
     const why = wanted[0]?.obstacle ? ` (${wanted[0].obstacle})` : "";
-    problems.push(`--trials ${names.join()} leaves no trial${why}`);
+    problems.push(`${spell("trials")} ${names.join()} leaves no trial${why}`);
   }
   return chosen;
 }

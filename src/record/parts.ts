@@ -1,5 +1,7 @@
 /** Which part of a search this process is: from --shard, or from the environment of its job. */
 
+import { nameOption, spell } from "../option.js";
+
 /** Part `index`, from 0, of `count`. */
 export interface Part {
   readonly index: number;
@@ -40,7 +42,9 @@ export function readPart(
     if (index >= 1 && index <= count && count <= PARTS_MAX) return { index: index - 1, count };
 
     const limit = count > PARTS_MAX ? `, with at most ${PARTS_MAX} parts` : "";
-    problems.push(`invalid value for --shard: "${flag}" (expected k/n, such as 3/16${limit})`);
+    problems.push(
+      `invalid value for ${nameOption("shard")}: "${flag}" (expected k/n, such as 3/16${limit})`,
+    );
     return null;
   }
 
@@ -60,7 +64,7 @@ export function readPart(
 
   const countText = env[countFrom] ? `"${env[countFrom]}"` : "not set";
   problems.push(
-    `${name} sets ${indexName}=${env[indexName]}, but ${countFrom} is ${countText} (set ${COUNT_VARIABLE} to the number of parts, or pass --shard k/n)`,
+    `${name} sets ${indexName}=${env[indexName]}, but ${countFrom} is ${countText} (set ${COUNT_VARIABLE} to the number of parts, or pass ${spell("shard")} k/n)`,
   );
   return null;
 }

@@ -23,7 +23,7 @@ import type {
 import type { Guarantees } from "../core/guarantees.js";
 import type { NetworkKind } from "../core/network.js";
 import { type DatabaseInfo, isRegister } from "../core/test-spec.js";
-import { formatValue, type Given, markPresetCall } from "../option.js";
+import { formatValue, type Given, markPresetCall, spell } from "../option.js";
 import type { TxnMapping } from "../workload/workload.js";
 import type { Dial } from "./connection.js";
 import { ElectedLeaderClient } from "./elected-leader-client.js";
@@ -130,7 +130,7 @@ function configure(settings: Given, placement: Placement, problems: string[]): C
     findProblems: ({ workload }) =>
       isolation !== undefined && (workload.check === null || isRegister(workload))
         ? [
-            `--set isolation=${isolation} requires a workload with transactions; --workload ${workload.name} has none`,
+            `${spell("set")} isolation=${isolation} requires a workload with transactions; ${spell("workload")} ${workload.name} has none`,
           ]
         : [],
     canShareProcess: true,
@@ -155,25 +155,25 @@ function configure(settings: Given, placement: Placement, problems: string[]): C
 function findPlacementProblems({ fsync }: StoreConfig, placement: Placement): readonly string[] {
   const { network = "proxies", simulated, bin, image, endpoints, nodeCommands } = placement;
   const programs = {
-    "--db-bin": bin,
-    "--db-image": image,
-    "--endpoints": endpoints,
-    "--node-command": nodeCommands,
+    dbBin: bin,
+    dbImage: image,
+    endpoints,
+    nodeCommand: nodeCommands,
   };
-  const problems = Object.entries(programs).flatMap(([flag, value]) =>
-    value === undefined ? [] : `${flag} ${formatValue(value)} requires --db`,
+  const problems = Object.entries(programs).flatMap(([name, value]) =>
+    value === undefined ? [] : `${spell(name)} ${formatValue(value)} requires ${spell("db")}`,
   );
   if (simulated !== true) return problems;
 
   if (!fsync) {
     problems.push(
-      "--set fsync=off cannot be combined with --simulate (a simulated disk is always synced)",
+      `${spell("set")} fsync=off cannot be combined with ${spell("simulate")} (a simulated disk is always synced)`,
     );
   }
   if (network !== "proxies") {
-    const flag = network === "hosts" ? "--hosts" : `--network ${network}`;
+    const flag = network === "hosts" ? spell("hosts") : `${spell("network")} ${network}`;
     problems.push(
-      `${flag} cannot be combined with --simulate (a simulated cluster has no network)`,
+      `${flag} cannot be combined with ${spell("simulate")} (a simulated cluster has no network)`,
     );
   }
   return problems;

@@ -11,13 +11,16 @@ import {
   formatValue,
   type Given,
   type Inputs,
+  nameOption,
   ON_OFF,
   type Option,
   type Options,
   option,
   readMeta,
   readOptions,
+  spell,
   timeRange,
+  toFlag,
 } from "../option.js";
 import type { GOSSIP_SETTINGS } from "./modes/gossip.js";
 import type { LEADER_SETTINGS } from "./modes/leader.js";
@@ -100,10 +103,10 @@ export const findStoreSetting = (written: string): Option | undefined =>
   ALL[findOption(ALL, written) ?? ""];
 
 /** A setting as on the command line: `--mode raft`, `--set fsync=off`. */
-export const formatStoreSetting = (name: string, value: unknown): string =>
+export const formatStoreSetting = (name: string, value: unknown, write = toFlag): string =>
   name in REFERENCE_OPTIONS
-    ? `--${toKebabCase(name)} ${String(value)}`
-    : `--set ${toKebabCase(name)}=${String(value)}`;
+    ? `${write(name)} ${String(value)}`
+    : `${write("set")} ${toKebabCase(name)}=${String(value)}`;
 
 /** Lists the modes that have a setting. The list is empty if the setting belongs to no mode. */
 export const findModes = (name: string): readonly ModeName[] =>
@@ -138,7 +141,7 @@ export function configureStore(
   if (nodes.join() !== nameNodes(nodes.length).join()) {
     problems.push(
       invalidValue(
-        "--nodes",
+        nameOption("nodes"),
         nodes.join(),
         "expected a number: the reference store names its nodes",
       ),
@@ -156,7 +159,9 @@ export function configureStore(
     if (modes.length === 0 || modes.includes(mode)) continue;
     const modeNames =
       modes.length === 1 ? modes[0] : `${modes.slice(0, -1).join(", ")} or ${modes.at(-1)}`;
-    problems.push(`${formatStoreSetting(name, value)} requires --mode ${modeNames}`);
+    problems.push(
+      `${formatStoreSetting(name, value, spell)} requires ${spell("mode")} ${modeNames}`,
+    );
   }
 
   const { quorumTimeout, fsync, bug } = readModeSettings(SHARED_SETTINGS, { given, problems });
@@ -177,7 +182,7 @@ export function configureStore(
 
   const planted = bug === undefined ? null : findPlantedBug(bug);
   if (planted !== null && planted.mode !== mode) {
-    problems.push(`--set bug=${bug} requires --mode ${planted.mode}`);
+    problems.push(`${spell("set")} bug=${bug} requires ${spell("mode")} ${planted.mode}`);
   }
 
   return {
@@ -203,8 +208,8 @@ function normalizeNames(settings: Given, problems: string[]): [string, unknown][
       .filter((setting) => !(setting in REFERENCE_OPTIONS))
       .map(toKebabCase)
       .join(", ");
-    const expected = `the reference store has ${known}, other databases need --db`;
-    problems.push(invalidValue("--set", `${written}=${formatValue(value)}`, expected));
+    const expected = `the reference store has ${known}, other databases need ${spell("db")}`;
+    problems.push(invalidValue(nameOption("set"), `${written}=${formatValue(value)}`, expected));
   }
   return entries;
 }

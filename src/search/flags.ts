@@ -1,6 +1,6 @@
 /** The options that all commands with a search have in common. */
 
-import { duration, type Given, integer, parseValue } from "../option.js";
+import { duration, type Given, integer, nameOption, parseValue } from "../option.js";
 
 /** How long each search draws trials by default. */
 export const WALKING_TIME = "1m";
@@ -17,11 +17,16 @@ export interface SearchFlags {
 /** Reads the options, and adds what is wrong with them to `problems`. */
 export function readSearchFlags(flags: Given, problems: string[]): SearchFlags {
   const readInteger = (name: string, min: number, max: number) =>
-    parseValue(`--${name}`, flags[name], integer({ min, max }), problems);
+    parseValue(nameOption(name), flags[name], integer({ min, max }), problems);
   return {
     seed: readInteger("seed", 0, 2 ** 32 - 1),
     runs: readInteger("runs", 1, 1_000_000),
     jobs: readInteger("jobs", 1, 256) ?? null,
-    forMs: parseValue("--for", flags["for"], duration({ min: 0, max: 30 * 86_400 }, "s"), problems),
+    forMs: parseValue(
+      nameOption("for"),
+      flags["for"],
+      duration({ min: 0, max: 30 * 86_400 }, "s"),
+      problems,
+    ),
   };
 }

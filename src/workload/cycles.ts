@@ -2,7 +2,7 @@
 
 import type { MicroOp } from "../../checker/base/micro-op.js";
 import { uniformIndex, zipf } from "../../checker/base/random.js";
-import { choice, integer, option, type Values } from "../option.js";
+import { choice, integer, option, spell, type Values } from "../option.js";
 import { generateStatefulOps } from "./generate-ops.js";
 import type { Generator } from "./generator.js";
 import { finalTxnReads, readOf, txn, txnWorkload } from "./micro-ops.js";
@@ -52,7 +52,9 @@ const defineCycles = (name: "list-append" | "rw-register", operations: string, f
     options: OPTIONS,
     findProblems: ({ minTxnLength: min, maxTxnLength: max = min }) =>
       min > max
-        ? [`--set workload.min-txn-length=${min} is more than workload.max-txn-length=${max}`]
+        ? [
+            `${spell("set")} workload.min-txn-length=${min} is more than workload.max-txn-length=${max}`,
+          ]
         : [],
     create(given) {
       // Like Elle, the workload uses fewer keys when all are equally likely.

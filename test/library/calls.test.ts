@@ -2,7 +2,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { runSuite, runSweep, runTest, type UsageError } from "../../src/index.js";
-import { listOpenCalls, nameOptions } from "../../src/library/calls.js";
+import { listOpenCalls } from "../../src/library/calls.js";
 import { freshDir } from "../cli/kvtest.js";
 
 const STORE = { database: "reference", simulate: true } as const;
@@ -16,6 +16,8 @@ test.each<[string, () => Promise<unknown>]>([
   ["one of workload, timeLimit, ", () => runTest(MISSPELLED)],
   ["invalid value for jobs: ", () => runSuite(suite, { jobs: 0 })],
   ['no test contains `only` "--seed"', () => runSuite(suite, { only: "--seed" })],
+  ["`readQuorum` 2 requires `readFrom` quorum", () => runTest({ ...STORE, readQuorum: 2 })],
+  ['"run --nodes"', () => runTest({ ...STORE, timeLimit: "run --nodes" })],
   ["invalid value for nodes: ", () => runSweep({ ...STORE, compare: { nodes: [0, 3] } })],
 ])("an error names the option and not its flag: %s", async (text, call) => {
   const { message, problems } = (await call().catch((error: unknown) => error)) as UsageError;
@@ -24,13 +26,6 @@ test.each<[string, () => Promise<unknown>]>([
     expect.stringContaining(text),
   ]);
 });
-
-test.each(["try kvtest doctor --db etcd", "docker run --privileged", "a--nodes"])(
-  "the flags of a command stay: %s",
-  (text) => {
-    expect(nameOptions(text)).toBe(text);
-  },
-);
 
 test("a call that is stopped is unknown, and no longer open", async () => {
   const running = runTest({ ...STORE, nemesis: "none", timeLimit: "1h" }, { out: freshDir() });

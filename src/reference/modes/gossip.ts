@@ -1,7 +1,7 @@
 /** Gossip mode: every node accepts writes and propagates them to the others. */
 
 import { formatDuration } from "../../../checker/base/text.js";
-import { choice, option } from "../../option.js";
+import { choice, option, spell } from "../../option.js";
 import type { GossipConfig } from "../server/protocol/wire.js";
 import { INTERVAL, type Mode, type ModeInput, readModeSettings } from "./mode.js";
 import { EVENTUAL, MATRIX_FAULTS, UNLESS_LOST } from "./promises.js";
@@ -111,7 +111,7 @@ function configureGossip({ given, shared, problems }: ModeInput): GossipConfig {
   const { propagation, versioning, antiEntropy: antiEntropyMs } = setting;
   if (versioning === "none" && antiEntropyMs !== null) {
     problems.push(
-      `--set anti-entropy=${antiEntropyMs} cannot be combined with --set versioning=none (the newer of two values is unknown)`,
+      `${spell("set")} anti-entropy=${antiEntropyMs} cannot be combined with ${spell("set")} versioning=none (the newer of two values is unknown)`,
     );
   }
   return { mode: "gossip", propagation, versioning, antiEntropyMs, ...shared };

@@ -3,7 +3,15 @@
 import { majorityOf } from "../../../checker/base/quorum.js";
 import { formatCount } from "../../../checker/base/text.js";
 import type { Guarantees } from "../../core/guarantees.js";
-import { choice, formatValue, integer, option, readOptions } from "../../option.js";
+import {
+  choice,
+  formatValue,
+  integer,
+  nameOption,
+  option,
+  readOptions,
+  spell,
+} from "../../option.js";
 import type { Failover, LeaderConfig } from "../server/protocol/wire.js";
 import {
   MODE_OPTIONS,
@@ -124,7 +132,7 @@ function configureLeader({ given, nodes, shared, problems }: ModeInput): LeaderC
   const { readFrom } = read;
   if (given["readQuorum"] !== undefined && readFrom !== "quorum") {
     problems.push(
-      `--read-quorum ${formatValue(given["readQuorum"])} requires --read-from quorum, or --mode quorum`,
+      `${spell("readQuorum")} ${formatValue(given["readQuorum"])} requires ${spell("readFrom")} quorum, or ${spell("mode")} quorum`,
     );
   }
 
@@ -135,7 +143,7 @@ function configureLeader({ given, nodes, shared, problems }: ModeInput): LeaderC
   // The leader is part of the majority: of five nodes, two followers must acknowledge.
   const majority = majorityOf(nodes) - 1;
   const writeQuorum = parseQuorum(
-    "--write-quorum",
+    nameOption("writeQuorum"),
     read.writeQuorum,
     { min: 0, all: followers, majority, unit: "follower acknowledgements" },
     problems,
@@ -144,11 +152,13 @@ function configureLeader({ given, nodes, shared, problems }: ModeInput): LeaderC
   if (failover === "manual" || failover === "fenced") {
     if (writeQuorum < majority) {
       problems.push(
-        `--set failover=${failover} requires --write-quorum ${majority} or more (a new leader must have all acknowledged writes)`,
+        `${spell("set")} failover=${failover} requires ${spell("writeQuorum")} ${majority} or more (a new leader must have all acknowledged writes)`,
       );
     }
     if (readFrom === "quorum") {
-      problems.push(`--set failover=${failover} requires --read-from leader or any`);
+      problems.push(
+        `${spell("set")} failover=${failover} requires ${spell("readFrom")} leader or any`,
+      );
     }
   }
 
@@ -157,7 +167,7 @@ function configureLeader({ given, nodes, shared, problems }: ModeInput): LeaderC
     leader: "n1",
     writeQuorum,
     readFrom,
-    readQuorum: parseReplicaQuorum("--read-quorum", read.readQuorum, nodes, problems),
+    readQuorum: parseReplicaQuorum(nameOption("readQuorum"), read.readQuorum, nodes, problems),
     ...shared,
     ...(isolation === undefined ? {} : { isolation }),
     ...(failover === "none" ? {} : { failover }),

@@ -12,6 +12,8 @@ import {
   choice,
   duration,
   type Given,
+  nameOption,
+  nameSetting,
   type Options,
   option,
   orWord,
@@ -146,7 +148,7 @@ export const scaleTimeout = (ms: number, factor: number): number =>
 export const readModeSettings = <Shape extends Options>(
   shape: Shape,
   { given, problems }: Pick<ModeInput, "given" | "problems">,
-) => readOptions(shape, given, problems, "--set ");
+) => readOptions(shape, given, problems, nameSetting);
 
 interface ClientTraits {
   /** A request that is sent again takes effect once. */
@@ -174,8 +176,8 @@ export const parseReplicaQuorums = (
   nodes: number,
   problems: string[],
 ): Quorums => ({
-  readQuorum: parseReplicaQuorum("--read-quorum", String(readQuorum), nodes, problems),
-  writeQuorum: parseReplicaQuorum("--write-quorum", String(writeQuorum), nodes, problems),
+  readQuorum: parseReplicaQuorum(nameOption("readQuorum"), String(readQuorum), nodes, problems),
+  writeQuorum: parseReplicaQuorum(nameOption("writeQuorum"), String(writeQuorum), nodes, problems),
 });
 
 /** Parses a quorum that counts replicas, from 1 to all. */

@@ -5,7 +5,7 @@
 
 import { formatDuration, invalidValue, toKebabCase } from "../../../checker/base/text.js";
 import type { Guarantees } from "../../core/guarantees.js";
-import { choice, formatValue, integer, ON_OFF, option, orWord } from "../../option.js";
+import { choice, formatValue, integer, ON_OFF, option, orWord, spell } from "../../option.js";
 import type { QuorumConfig } from "../server/protocol/wire.js";
 import {
   INTERVAL,
@@ -160,7 +160,11 @@ function configureQuorum(input: ModeInput): QuorumConfig {
   const { replicas } = setting;
   if (replicas !== undefined && replicas > nodes) {
     problems.push(
-      invalidValue("--set replicas", String(replicas), `expected an integer from 1 to ${nodes}`),
+      invalidValue(
+        `${spell("set")} replicas`,
+        String(replicas),
+        `expected an integer from 1 to ${nodes}`,
+      ),
     );
   }
 
@@ -207,11 +211,11 @@ function readLevel(
 ): string | null {
   if (level === undefined) return null;
 
-  const flags = { "--read-quorum": given["readQuorum"], "--write-quorum": given["writeQuorum"] };
-  for (const [name, value] of Object.entries(flags)) {
+  const quorums = { readQuorum: given["readQuorum"], writeQuorum: given["writeQuorum"] };
+  for (const [name, value] of Object.entries(quorums)) {
     if (value !== undefined) {
       problems.push(
-        `${name} ${formatValue(value)} cannot be combined with --set consistency-level=${level}`,
+        `${spell(name)} ${formatValue(value)} cannot be combined with ${spell("set")} consistency-level=${level}`,
       );
     }
   }
@@ -227,7 +231,7 @@ function checkCombinations(protocol: QuorumConfig, { given, nodes, problems }: M
     problem: string,
   ): void => {
     if (isInvalid && given[name] !== undefined) {
-      problems.push(`--set ${toKebabCase(name)}=${formatValue(given[name])} ${problem}`);
+      problems.push(`${spell("set")} ${toKebabCase(name)}=${formatValue(given[name])} ${problem}`);
     }
   };
 
@@ -239,22 +243,22 @@ function checkCombinations(protocol: QuorumConfig, { given, nodes, problems }: M
     tombstoneGcMs,
     tombstoneConfirm,
   } = protocol;
-  const needsFewerReplicas = `requires --set replicas below ${nodes} (otherwise every node holds every key)`;
+  const needsFewerReplicas = `requires ${spell("set")} replicas below ${nodes} (otherwise every node holds every key)`;
   reject("virtualNodes", replicas >= nodes, needsFewerReplicas);
   reject("sloppyQuorum", sloppyQuorum === true && replicas >= nodes, needsFewerReplicas);
 
   for (const name of ["siblings", "versionsMax"] as const) {
-    reject(name, versioning === "lww", "requires --set versioning=vector-clock");
+    reject(name, versioning === "lww", `requires ${spell("set")} versioning=vector-clock`);
   }
   reject(
     "tombstoneGc",
     tombstones === false && tombstoneGcMs !== undefined,
-    "cannot be combined with --set tombstones=off",
+    `cannot be combined with ${spell("set")} tombstones=off`,
   );
   reject(
     "tombstoneConfirm",
     tombstoneConfirm === false && tombstoneGcMs === undefined,
-    "requires --set tombstone-gc",
+    `requires ${spell("set")} tombstone-gc`,
   );
 }
 

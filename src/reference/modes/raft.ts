@@ -11,6 +11,7 @@ import {
   ON_OFF,
   option,
   orWord,
+  spell,
   timeRange,
 } from "../../option.js";
 import type { RaftConfig } from "../server/protocol/wire.js";
@@ -92,7 +93,7 @@ function configureRaft({ given, nodes, shared, timeoutFactor, problems }: ModeIn
   const read = setting.reads;
   if (given["leaseClockBound"] !== undefined && read !== "lease") {
     problems.push(
-      `--set lease-clock-bound=${formatValue(given["leaseClockBound"])} requires --set reads=lease`,
+      `${spell("set")} lease-clock-bound=${formatValue(given["leaseClockBound"])} requires ${spell("set")} reads=lease`,
     );
   }
 
@@ -101,14 +102,18 @@ function configureRaft({ given, nodes, shared, timeoutFactor, problems }: ModeIn
   const factor = given["electionTimeout"] === undefined ? timeoutFactor : 1;
   const electionTimeoutMs = [Math.round(shortest * factor), Math.round(longest * factor)] as const;
   if (heartbeatMs * 2 > electionTimeoutMs[0]) {
-    const expected = `expected at most half of the minimum of --set election-timeout=${electionTimeoutMs.join("..")}`;
-    problems.push(invalidValue("--set heartbeat", String(heartbeatMs), expected));
+    const expected = `expected at most half of the minimum of ${spell("set")} election-timeout=${electionTimeoutMs.join("..")}`;
+    problems.push(invalidValue(`${spell("set")} heartbeat`, String(heartbeatMs), expected));
   }
 
   const voterCount = setting.voters ?? nodes;
   if (voterCount > nodes) {
     problems.push(
-      invalidValue("--set voters", String(voterCount), `expected an integer from 1 to ${nodes}`),
+      invalidValue(
+        `${spell("set")} voters`,
+        String(voterCount),
+        `expected an integer from 1 to ${nodes}`,
+      ),
     );
   }
 
