@@ -410,3 +410,6 @@ export interface ClusterClients {
   /** Closes the connections that belong to no client thread. */
   readonly close?: () => void;
 }
+
+/** How long replicas may differ by default. A store that repairs itself every 30 s gets two turns. */
+export const REPAIR_MS = 60_000;

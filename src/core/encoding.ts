@@ -175,3 +175,9 @@ export class Encoding {
     return this.#keys.get(key)!;
   }
 }
+
+/**
+ * The keys that kvtest writes for itself begin with this. They are not part of the state of a
+ * replica.
+ */
+export const PROBE_PREFIX = "probe";

@@ -25,7 +25,7 @@ import {
   type StartContext,
   type StartedDatabase,
 } from "../core/database.js";
-import { Encoding } from "../core/encoding.js";
+import { Encoding, PROBE_PREFIX } from "../core/encoding.js";
 import { type Guarantees, guaranteeAll } from "../core/guarantees.js";
 import { recordInput } from "../core/inputs.js";
 import { hideSecrets } from "../core/secrets.js";
@@ -33,7 +33,6 @@ import { isRegister, needsSessions } from "../core/test-spec.js";
 import { UsageError } from "../core/usage-error.js";
 import { isDiskFull } from "../directory/full-disk.js";
 import { toMilliseconds } from "../option.js";
-import { PROBE_PREFIX } from "../run/prober.js";
 import { findCommandProblems, listActionSteps } from "./actions.js";
 import { AdapterClient } from "./adapter-client.js";
 import { AttachedCluster, removeOwnKeys } from "./attached-cluster.js";

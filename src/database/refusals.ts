@@ -14,7 +14,7 @@ import { isMismatchError } from "../../checker/history/outcome.js";
 import type { DataCoverage } from "../../checker/run/run-record.js";
 import { type Completion, OWN_PREFIX, overrideClient } from "../core/client.js";
 import type { ClusterClients, StartContext } from "../core/database.js";
-import { PROBE_PREFIX } from "../run/prober.js";
+import { PROBE_PREFIX } from "../core/encoding.js";
 import type { Invocation } from "../workload/generator.js";
 import type { ChosenDatabase } from "./configure.js";
 import { findTemplates } from "./templates/protocols.js";

@@ -1,6 +1,7 @@
 /** Decides for how long a wait for the replicas to agree may go on without progress. */
 
 import type { ReplicaWait } from "../../checker/run/run-record.js";
+import { REPAIR_MS } from "../core/database.js";
 import { findConvergenceLimit } from "../core/expectation.js";
 import type { Comparison } from "./comparison.js";
 import { type Replicas } from "./replicas.js";
@@ -9,7 +10,6 @@ import {
   chooseProgressTimeout,
   chooseRecoveryTimeout,
   findAgreementLimit,
-  REPAIR_MS,
   SHORT_TIMEOUT_MS,
 } from "./wait-for.js";
 

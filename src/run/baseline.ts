@@ -10,10 +10,11 @@ import { isErrorOf } from "../../checker/history/outcome.js";
 import type { Baseline, FailedService, Service } from "../../checker/run/run-record.js";
 import { describeFailure, isConditional } from "../../checker/run/services.js";
 import { UNKNOWN_NODE } from "../core/client.js";
+import { PROBE_PREFIX } from "../core/encoding.js";
 import { countMissing } from "../core/log.js";
 import { findLeader, lookForLeader } from "./find-leader.js";
 import { measureRate } from "./measure-rate.js";
-import { PROBE_PREFIX, type Prober } from "./prober.js";
+import { type Prober } from "./prober.js";
 import type { ConnectedRun } from "./run-context.js";
 import { waitFor } from "./wait-for.js";
 

@@ -13,13 +13,14 @@ import { readTargets } from "../../nemesis/absent-nodes.js";
 import { definitionOf, type Fault } from "../../nemesis/fault.js";
 import type { ScheduleEvent } from "../../nemesis/run-schedule.js";
 import { sleepUntil } from "../../nemesis/timeout.js";
+import { REPAIR_MS } from "../core/database.js";
+import { PROBE_PREFIX } from "../core/encoding.js";
 import { shorten } from "../core/exchange-text.js";
 import { countMissing } from "../core/log.js";
 import { listFaults, type Trial } from "../core/trial.js";
-import { PROBE_PREFIX } from "./prober.js";
 import { identify, readDump } from "./replicas.js";
 import type { ChangedNodes, Run } from "./run-context.js";
-import { chooseRecoveryTimeout, REPAIR_MS, SHORT_TIMEOUT_MS, waitFor } from "./wait-for.js";
+import { chooseRecoveryTimeout, SHORT_TIMEOUT_MS, waitFor } from "./wait-for.js";
 
 /** Whether the nodes of this fault come back without their data. */
 function empties({ system, database }: Run, fault: Fault): boolean {

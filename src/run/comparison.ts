@@ -4,9 +4,9 @@ import { sumBy } from "es-toolkit";
 import type { Json } from "../../checker/base/json.js";
 import { canonical } from "../../checker/history/canonical.js";
 import type { ReplicaWait } from "../../checker/run/run-record.js";
+import { PROBE_PREFIX } from "../core/encoding.js";
 import type { WaitState } from "../core/log.js";
 import { DumpCheck } from "./partial-dump.js";
-import { PROBE_PREFIX } from "./prober.js";
 import { type Change, CLIENTS_PER_NODE, identify, type Replicas } from "./replicas.js";
 import type { Run } from "./run-context.js";
 

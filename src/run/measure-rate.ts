@@ -2,8 +2,9 @@
 
 import { isErrorOf, isRefusal } from "../../checker/history/outcome.js";
 import { homeOfThread } from "../core/client.js";
+import { PROBE_PREFIX } from "../core/encoding.js";
 import { countMissing } from "../core/log.js";
-import { PROBE_PREFIX, type ProbeClient, type Prober } from "./prober.js";
+import { type ProbeClient, type Prober } from "./prober.js";
 import { findHighestRate, LOAD_SHARE } from "./rate.js";
 import type { ConnectedRun } from "./run-context.js";
 import { waitFor } from "./wait-for.js";

@@ -9,15 +9,10 @@ import { isErrorOf } from "../../checker/history/outcome.js";
 import type { ProbeRequest } from "../../checker/run/run-record.js";
 import type { Client, Completion } from "../core/client.js";
 import type { ClusterClients } from "../core/database.js";
+import { PROBE_PREFIX } from "../core/encoding.js";
 import type { HistoryWriter } from "../directory/history-writer.js";
 import type { Op } from "../workload/generate-ops.js";
 import type { Probe, TxnMapping } from "../workload/workload.js";
-
-/**
- * The keys that kvtest writes for itself begin with this. They are not part of the state of a
- * replica.
- */
-export const PROBE_PREFIX = "probe";
 
 /**
  * The keys with which outages are measured. If keys are hashed, a node that has a third of all keys

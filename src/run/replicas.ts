@@ -10,9 +10,10 @@ import { DUMP } from "../../checker/history/operation.js";
 import { fieldsOf, type ReplicaWait } from "../../checker/run/run-record.js";
 import { type Client, type Completion, homeOfThread } from "../core/client.js";
 import type { ClusterClients } from "../core/database.js";
+import { PROBE_PREFIX } from "../core/encoding.js";
 import { findConvergenceLimit } from "../core/expectation.js";
 import type { TxnMapping } from "../workload/workload.js";
-import { PROBE_PREFIX, type ProbeClient } from "./prober.js";
+import { type ProbeClient } from "./prober.js";
 import type { Run } from "./run-context.js";
 
 /** The nodes whose states are compared in one read-back, the reading that follows a trial. */

@@ -6,7 +6,7 @@
 
 import { ifKnown } from "../../checker/run/run-record.js";
 import { sleepUntil } from "../../nemesis/timeout.js";
-import { FAILOVER_MS } from "../core/database.js";
+import { FAILOVER_MS, REPAIR_MS } from "../core/database.js";
 import { findConvergenceLimit, findLongestLimit } from "../core/expectation.js";
 import { type LoggedWait, logWait, type WaitEnding, type WaitObserver } from "../core/log.js";
 import type { Run } from "./run-context.js";
@@ -75,9 +75,6 @@ const PROGRESS_TIMEOUT_MS = 8000;
 const START_MIN_MS = 30_000;
 /** An election may end in a tie twice. */
 export const ELECTIONS = 3;
-/** How long replicas may differ by default. A store that repairs itself every 30 s gets two turns. */
-export const REPAIR_MS = 60_000;
-
 /**
  * How long a working database may show no progress. After a partition, TCP may wait as long again
  * before it retransmits.

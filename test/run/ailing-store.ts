@@ -5,12 +5,12 @@
 
 import type { Json } from "../../checker/base/json.js";
 import { readRunRecord } from "../../checker/run/run-record.js";
+import { PROBE_PREFIX } from "../../src/core/encoding.js";
 import type { Trial } from "../../src/core/trial.js";
 import { type DatabaseClient, DefiniteError } from "../../src/database/database-client.js";
 import { applySteps } from "../../src/database/run-steps.js";
 import type { GivenOptions } from "../../src/option.js";
 import { wait } from "../../src/plan/cast.js";
-import { PROBE_PREFIX } from "../../src/run/prober.js";
 import type { Workload } from "../../src/workload/workload.js";
 import { readRecordedHistory } from "../directory/recorded-history.js";
 import { type Circumstances, type Library, runService, sleep } from "./virtual-service.js";

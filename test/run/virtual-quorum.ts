@@ -5,9 +5,9 @@
 
 import type { Json } from "../../checker/base/json.js";
 import type { Target } from "../../nemesis/system.js";
+import { PROBE_PREFIX } from "../../src/core/encoding.js";
 import type { DatabaseClient } from "../../src/database/database-client.js";
 import { MIXES } from "../../src/plan/mixes.js";
-import { PROBE_PREFIX } from "../../src/run/prober.js";
 import { type Library, runService } from "./virtual-service.js";
 
 export const VIRTUAL_DEFECTS = [

@@ -6,12 +6,11 @@
 import { isEqual } from "es-toolkit";
 import { errorMessage } from "../../../checker/base/text.js";
 import { quoteCause } from "../../../checker/run/exit-cause.js";
-import type { StartContext } from "../../core/database.js";
+import { REPAIR_MS, type StartContext } from "../../core/database.js";
 import { findConvergenceLimit } from "../../core/expectation.js";
 import type { TestSpec } from "../../core/test-spec.js";
 import type { Suspicion } from "../../core/usage-error.js";
 import { followFailures } from "../../directory/node-logs.js";
-import { REPAIR_MS } from "../../run/wait-for.js";
 import type { ChosenDatabase } from "../configure.js";
 import type { DatabaseDefinition } from "../definition.js";
 import type { ReachableCluster } from "../reachable-cluster.js";
