@@ -52,7 +52,7 @@ const LONG_FILES = [
   "test/reference/server/protocol/{emptied-disk,quorum-change,quorum-parts,raft-invariants}.test.ts",
   "test/report/recount.test.ts",
   "test/rerun/{keep-walk,planted,rerun-model,reruns}.test.ts",
-  "test/run/{answers,baseline,blocked-keys,busy-machine,changed-nodes,client-exceptions}.test.ts",
+  "test/run/{answers,healthy-service,blocked-keys,busy-machine,changed-nodes,client-exceptions}.test.ts",
   "test/run/{client-faults,expectations,fail-fast,final-reads,idle-partitions,idle-steps}.test.ts",
   "test/run/{inconclusive,last-requests,leases,measurements,old-keys,parking}.test.ts",
   "test/run/{partial-dump,patient-clients,read-back,read-back-services,recovery}.test.ts",

@@ -23,7 +23,7 @@ import { faultIntervals } from "./fault-times.js";
 /** The values of run events, by their `f`. */
 export type RunEventValues = {
   readonly start: RunStarted;
-  readonly baseline: Baseline;
+  readonly baseline: HealthyService;
   readonly exit: NodeExit;
   readonly missed: MissedWrite;
   readonly logged: LoggedFailure;
@@ -230,7 +230,7 @@ export type ProbeRequest = Parsed<typeof probeRequest>;
 export const probeRequest = z.object({ kind: z.string(), route: z.enum(["routed", "direct"]) });
 
 /** What the cluster did before the first fault, as far as probes could measure it. */
-export type Baseline = Parsed<typeof baseline>;
+export type HealthyService = Parsed<typeof baseline>;
 const baseline = z.object({
   /** What each node served. Empty: the workload or the database allows no probes. */
   services: listOf(service),
@@ -593,7 +593,7 @@ export interface RunRecord extends RunStarted {
   /** The ids of the planned faults. */
   readonly faults: readonly string[];
   /** Null if the history records no baseline. */
-  readonly baseline: Baseline | null;
+  readonly baseline: HealthyService | null;
   /** Undefined if the failover was neither stated nor measured. */
   readonly failover: Failover | undefined;
   readonly exits: readonly Recorded<NodeExit>[];

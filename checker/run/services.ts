@@ -9,7 +9,7 @@ import { formatList } from "../base/text.js";
 import type { Operation } from "../history/operation.js";
 import { FAIL, INFO, type OperationColumns } from "../history/operation-columns.js";
 import { NULL } from "../history/values.js";
-import type { Baseline, FailedService, Service } from "./run-record.js";
+import type { FailedService, HealthyService, Service } from "./run-record.js";
 
 /** The kind of service that every successful operation shows. */
 export const ANY_OPERATION = "operation";
@@ -101,7 +101,7 @@ export function describeFailures(failures: readonly FailedService[]): string {
  */
 export const listSilentNodes = (
   serving: readonly string[],
-  { services }: Baseline,
+  { services }: HealthyService,
 ): readonly string[] =>
   services.length === 0
     ? []

@@ -1,7 +1,7 @@
 /** Receives the progress of a run. */
 
 import type { Pattern } from "../../checker/pattern.js";
-import type { Baseline, Failover } from "../../checker/run/run-record.js";
+import type { Failover, HealthyService } from "../../checker/run/run-record.js";
 import type { ScheduleEvent } from "../../nemesis/index.js";
 import type { WaitObserver } from "./log.js";
 import type { TestCluster } from "./test-cluster.js";
@@ -12,7 +12,7 @@ export interface Measurements {
   /** Whether and how soon the database replaces its leader. */
   readonly failover?: Failover;
   /** What the first cluster has measured while it had the machine to itself. */
-  readonly baseline?: Pick<Baseline, "rate" | "leader">;
+  readonly baseline?: Pick<HealthyService, "rate" | "leader">;
   /** Set if replicas were seen to diverge, so that no later wait can change that verdict. */
   readonly hasDiverged?: boolean;
   /** The edge cases that the database has kept intact, so that they need not be tried again. */

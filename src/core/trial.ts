@@ -5,7 +5,7 @@
 
 import * as z from "zod";
 import type { Outage } from "../../checker/run/outages.js";
-import type { Baseline, Failover, Remark } from "../../checker/run/run-record.js";
+import type { Failover, HealthyService, Remark } from "../../checker/run/run-record.js";
 import type { SituationCount } from "../../checker/run/situation-count.js";
 import { SITUATION_IDS } from "../../checker/run/situations.js";
 import {
@@ -433,7 +433,7 @@ export interface TrialResult {
 }
 
 /** What a plan needs to know about its cluster. */
-export type Measured = Pick<Baseline, "leader" | "failover">;
+export type Measured = Pick<HealthyService, "leader" | "failover">;
 
 /** Says which trials a run has. */
 export interface Plan {

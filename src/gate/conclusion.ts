@@ -8,7 +8,7 @@ import type { ResolvedTest } from "../core/resolved-test.js";
 import type { KnownDefect } from "../core/traits.js";
 import { UNCOUNTED_MESSAGES } from "../core/trial.js";
 import { listMissedEvents } from "../plan/rare-events.js";
-import type { ClusterRecord, RunSummary } from "../record/cluster.js";
+import type { ClusterRecord, ClusterSummary } from "../record/cluster.js";
 import { acceptKnown } from "../record/known.js";
 import {
   keepSettled,
@@ -149,7 +149,7 @@ export function concludeSoFar(
   return addKnownDefects(unknown, known, listFailedRuns(records), listTrialRecords(settled));
 }
 
-const listFailedRuns = (records: readonly SearchRecord[]): readonly RunSummary[] =>
+const listFailedRuns = (records: readonly SearchRecord[]): readonly ClusterSummary[] =>
   listClusterRecords(records).flatMap(
     ({ status, summary }) => (status === "invalid" && summary) || [],
   );

@@ -7,7 +7,7 @@ import type { KnownDefect } from "../core/traits.js";
 import { requireValue } from "../core/usage-error.js";
 import { MISSED_LIMIT } from "../diagnosis/signature.js";
 import { describeRunError } from "../harness/worker.js";
-import type { RunSummary } from "../record/cluster.js";
+import type { ClusterSummary } from "../record/cluster.js";
 import { listClusterRecords, type SearchRecord } from "../record/records.js";
 import { locateFailure, type RerunResults } from "../record/summary.js";
 import { groupFailures, listSightings, type Sighting } from "../record/triggers.js";
@@ -75,7 +75,7 @@ export class FoundDefects {
     clusters: readonly ClusterState[],
   ): RerunPlan | null {
     const { signature } = sightings[0]!.failure.violation;
-    const find = ({ dir }: RunSummary) => this.#files.get(locateFailure(dir, signature));
+    const find = ({ dir }: ClusterSummary) => this.#files.get(locateFailure(dir, signature));
     const runs = sightings
       .map(({ run }) => run)
       .filter((run) => run.rerun && run.dir !== null && find(run) !== null);
@@ -91,7 +91,7 @@ export class FoundDefects {
   }
 
   /** Whatever goes wrong here, the search goes on, and the defect stays in its result. */
-  #open(run: RunSummary, signature: string): RerunFile | null {
+  #open(run: ClusterSummary, signature: string): RerunFile | null {
     const { resolved, known, warning } = this.#options;
     const { dir } = run;
     if (dir === null) return null;

@@ -10,7 +10,7 @@ import type { Observation } from "../diagnosis/observations.js";
 import type { Outline } from "../diagnosis/outline.js";
 import { LOST, STALE } from "../diagnosis/scorecard.js";
 import { hasSeveralKinds } from "../diagnosis/signature.js";
-import type { RunSummary } from "../record/cluster.js";
+import type { ClusterSummary } from "../record/cluster.js";
 import { countKnown, listObservations, listUnaccepted } from "../record/known.js";
 import type { Conclusion } from "../record/summary.js";
 import { formatKeepCommand } from "../rerun/keep-walk.js";
@@ -24,7 +24,7 @@ import type { SelectedSuite } from "./select-tests.js";
 export function addKnownDefects(
   conclusion: Conclusion,
   entries: readonly KnownDefect[],
-  runs: readonly RunSummary[],
+  runs: readonly ClusterSummary[],
   trials: Parameters<typeof countKnown>[2],
 ): Conclusion {
   if (entries.length === 0) return conclusion;
@@ -56,7 +56,7 @@ export function addKnownDefects(
 /** Says whose failures have refuted each row of the scorecard. */
 function findOrigins(
   entries: readonly KnownDefect[],
-  runs: readonly RunSummary[],
+  runs: readonly ClusterSummary[],
 ): Outline["origins"] {
   const listRefuted = (areKnown: boolean): readonly string[] =>
     runs.flatMap(({ findings, outline }) => {

@@ -59,7 +59,7 @@ export interface ClusterRecord {
   /** The job of a cluster that ran a whole test, with that test's own trials. */
   readonly whole?: JobLabel;
   /** Absent if it has no history. */
-  readonly summary?: RunSummary;
+  readonly summary?: ClusterSummary;
 }
 
 export const isStopped = ({ end }: ClusterRecord): boolean => end.kind === "stopped";
@@ -71,7 +71,7 @@ export const blamesDefinition = ({ end }: ClusterRecord): boolean =>
   "cause" in end && end.cause === "definition";
 
 /** One run, as plain data. */
-export interface RunSummary {
+export interface ClusterSummary {
   /** Its folder, or null if that was not kept. */
   readonly dir: string | null;
   /** The command that repeats it. */

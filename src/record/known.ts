@@ -5,7 +5,7 @@ import { countTrials, type Failure, type KnownResult } from "../diagnosis/defect
 import { accepts, hasTrigger, narrowEntry, selectUnaccepted } from "../diagnosis/known-entries.js";
 import type { Observation } from "../diagnosis/observations.js";
 import { hasSeveralKinds } from "../diagnosis/signature.js";
-import type { ClusterRecord, RunSummary } from "./cluster.js";
+import type { ClusterRecord, ClusterSummary } from "./cluster.js";
 import type { Judge } from "./weigh.js";
 
 /** As much of a failure as decides whether it is known. */
@@ -47,7 +47,7 @@ export const acceptKnown =
 /** Counts each known defect in these runs, among the trials that have had its trigger. */
 export function countKnown(
   known: readonly KnownDefect[],
-  runs: readonly RunSummary[],
+  runs: readonly ClusterSummary[],
   trials: readonly { readonly traits?: readonly string[] }[],
 ): readonly KnownResult[] {
   return known.map((entry) => {

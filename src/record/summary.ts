@@ -40,14 +40,14 @@ import { countTabulated } from "../diagnosis/trial-table.js";
 import { listLatencies } from "../report/test-history.js";
 import type { FinishedRun } from "../run/result.js";
 import { compareWithKnown } from "./acceptance.js";
-import type { ClusterRecord, RunSummary } from "./cluster.js";
+import type { ClusterRecord, ClusterSummary } from "./cluster.js";
 import { listObservations } from "./known.js";
 import { listEndedClusters, type SearchRecord } from "./records.js";
 import { explainDefect, type JudgedCluster, measureStory } from "./stories.js";
 import { type FailureGroup, listSightings, type Sighting } from "./triggers.js";
 import { hasVerdict } from "./weigh.js";
 
-export function summarizeRun(run: FinishedRun): RunSummary {
+export function summarizeRun(run: FinishedRun): ClusterSummary {
   const { dir, config, verdict, violations } = run;
   const proven = judgeWithoutLimits(verdict);
   return {
@@ -69,7 +69,7 @@ export function summarizeRun(run: FinishedRun): RunSummary {
 /** What `joinClusters` needs of the record of a cluster. */
 type Joined = Pick<ClusterRecord, "status" | "because" | "first" | "whole" | "summary">;
 
-const listSummaries = (clusters: readonly Joined[]): readonly RunSummary[] =>
+const listSummaries = (clusters: readonly Joined[]): readonly ClusterSummary[] =>
   clusters.flatMap(({ summary }) => summary ?? []);
 
 /** Several clusters, described as one run. */
@@ -212,7 +212,7 @@ export function sumExcuses(records: readonly SearchRecord[]): readonly Excuse[] 
  * The clusters of a search mostly say the same, with other keys or addresses. That most operations have
  * failed is said once, and only if it is true of all clusters together.
  */
-function joinNotes(runs: readonly RunSummary[]): readonly string[] {
+function joinNotes(runs: readonly ClusterSummary[]): readonly string[] {
   const counts = runs.flatMap(({ outcomes }) => outcomes ?? []);
   const haveMostFailed =
     sumBy(counts, ({ ok, rejected, fail, info }) => fail + info - ok - rejected) > 0;
@@ -229,19 +229,19 @@ function joinNotes(runs: readonly RunSummary[]): readonly string[] {
 interface FoundDefect {
   readonly defect: Defect;
   /** The run with which its reruns are saved, or else the first that has shown it. */
-  readonly run: RunSummary;
+  readonly run: ClusterSummary;
   readonly violation: SuiteViolation;
 }
 
 /** Makes a defect of each group of the `failed` runs, and of each further signature that reruns have shown. */
 function findDefects(
   all: readonly Joined[],
-  failed: readonly RunSummary[],
+  failed: readonly ClusterSummary[],
   { reruns = { clusters: [], baselines: new Map() }, known = [], groups }: Grouping,
 ): readonly FoundDefect[] {
   const judged = listSummaries([...all, ...reruns.clusters].filter(hasVerdict));
   const trials = sumBy(listSummaries(all), (run) => run.trials);
-  const groupBySignature = (runs: readonly RunSummary[]): readonly FailureGroup[] => {
+  const groupBySignature = (runs: readonly ClusterSummary[]): readonly FailureGroup[] => {
     const unknown = listSightings(runs, known);
     return Object.entries(groupBy(unknown, ({ failure }) => failure.violation.signature)).map(
       ([signature, sightings]) => ({ signature, sightings, suspects: [], without: [], trials }),
@@ -268,7 +268,7 @@ function findDefects(
     );
     const telling = [run, ...listSummaries(repeated)];
     // The reruns of its other failures most likely have the same defect.
-    const isOfOtherReruns = (one: RunSummary): boolean =>
+    const isOfOtherReruns = (one: ClusterSummary): boolean =>
       reruns.clusters.some(({ summary }) => summary === one) &&
       one.findings.some(({ violation }) => violation.signature === name);
     const ofReruns = listSightings(listSummaries(repeated), known).filter(
@@ -323,7 +323,7 @@ function findDefects(
 
 /** @param isPreferred chooses among the failures with one signature. Default: the most harmful is taken. */
 export const toJudgedCluster = (
-  { dir, logForms, findings }: RunSummary,
+  { dir, logForms, findings }: ClusterSummary,
   isPreferred: (failure: Failure) => boolean = () => true,
 ): JudgedCluster => ({
   dir,

@@ -8,7 +8,7 @@ import { difference, intersection, minBy, partition, uniq } from "es-toolkit";
 import type { KnownDefect } from "../core/traits.js";
 import { type Failure, listDistinct, type TrialCount, type Trigger } from "../diagnosis/defects.js";
 import { sortByHarm } from "../diagnosis/signature.js";
-import type { RunSummary } from "./cluster.js";
+import type { ClusterSummary } from "./cluster.js";
 import { computeLuck } from "./fisher.js";
 import { isKnown } from "./known.js";
 import type { SearchRecord } from "./records.js";
@@ -16,7 +16,7 @@ import { selectClusters, type Weighed, type WeighedTrial, weighRecords } from ".
 
 /** The failures of one run that have one signature, and that the suite does not accept. */
 export interface Sighting {
-  readonly run: RunSummary;
+  readonly run: ClusterSummary;
   readonly failures: readonly Failure[];
   /** The most harmful of them. */
   readonly failure: Failure;
@@ -26,7 +26,7 @@ export interface Sighting {
 
 /** One run may have a known and a new failure with the same signature. */
 export const listSightings = (
-  runs: readonly RunSummary[],
+  runs: readonly ClusterSummary[],
   known: readonly KnownDefect[],
 ): readonly Sighting[] =>
   runs.flatMap((run) =>
@@ -104,7 +104,7 @@ export function groupFailures(
 const lacksAll = (traits: readonly string[], others: readonly string[]): boolean =>
   !others.some((one) => traits.includes(one));
 
-const listFailedRuns = (weighed: Weighed): readonly RunSummary[] =>
+const listFailedRuns = (weighed: Weighed): readonly ClusterSummary[] =>
   selectClusters(weighed, "failed").flatMap(({ record }) => record.summary ?? []);
 
 /** Leaves out the trials that were not drawn, those that another defect has ended, and those after which a failure is passed over. */

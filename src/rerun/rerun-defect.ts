@@ -42,7 +42,7 @@ import {
 } from "../directory/run-directory.js";
 import { IN_BACKGROUND } from "../harness/run-controls.js";
 import { locateStore } from "../harness/run-test.js";
-import type { RunSummary } from "../record/cluster.js";
+import type { ClusterSummary } from "../record/cluster.js";
 import { listObservations } from "../record/known.js";
 import { listClusterRecords, type SearchRecord } from "../record/records.js";
 import { explainDefect, type JudgedCluster } from "../record/stories.js";
@@ -247,7 +247,7 @@ const NAMES_COLUMNS = 60;
 
 interface FoundRun {
   readonly history: History;
-  readonly found: RunSummary;
+  readonly found: ClusterSummary;
   /** The defects that its suite accepted when it ran. */
   readonly knownThen: readonly KnownDefect[];
 }
@@ -271,13 +271,13 @@ export async function readFoundRun(dir: string, { checkers }: ResolvedTest): Pro
 }
 
 /** One failure of each defect that can be rerun, the most harmful first. */
-export const listFailures = ({ findings }: RunSummary): RunSummary["findings"] =>
+export const listFailures = ({ findings }: ClusterSummary): ClusterSummary["findings"] =>
   listDistinct(findings).filter(({ violation }) => violation.signature !== MISSED_LIMIT);
 
 export function chooseFailure(
-  found: RunSummary,
+  found: ClusterSummary,
   { dir, signature }: Pick<RerunOptions, "dir" | "signature">,
-): RunSummary["findings"][number] {
+): ClusterSummary["findings"][number] {
   const all = listFailures(found);
   const names = all.map(({ violation }) => violation.signature);
   const failure = all[signature === undefined ? 0 : names.indexOf(signature)];
@@ -316,7 +316,7 @@ function describeProgress(state: DefectState): Omit<RerunProgress, "leftMs"> {
 
 function explainDefects(
   state: DefectState,
-  found: RunSummary,
+  found: ClusterSummary,
   { store, known }: { readonly store: StoreOptions; readonly known: readonly KnownDefect[] },
 ): Pick<EndedReruns, "defect" | "further"> {
   const { shape, log, version } = state;

@@ -25,7 +25,7 @@ import { describeSought, selectSought } from "../diagnosis/sought.js";
 import { createCast, USUAL_LOAD } from "../plan/cast.js";
 import { drawWalk } from "../plan/mixes.js";
 import { hasSlowCopy, repeatWalk } from "../plan/repeat-walk.js";
-import type { RunSummary } from "../record/cluster.js";
+import type { ClusterSummary } from "../record/cluster.js";
 import { isKnown, listObservations } from "../record/known.js";
 import type { ClusterTest } from "../search/policy.js";
 import { findBaseline } from "./baseline.js";
@@ -76,7 +76,7 @@ interface NamedDefect {
 
 /** The failure of a run that stands for a signature. A new one comes before one that was known. */
 export function findFailure(
-  { findings }: Pick<RunSummary, "findings">,
+  { findings }: Pick<ClusterSummary, "findings">,
   { signature, knownThen = [] }: NamedDefect,
 ): Failure {
   const named = findings.filter(({ violation }) => violation.signature === signature);
@@ -89,7 +89,7 @@ export function findFailure(
  */
 export function createTarget(
   resolved: ResolvedTest,
-  run: Pick<RunSummary, "findings" | "outline">,
+  run: Pick<ClusterSummary, "findings" | "outline">,
   defect: NamedDefect,
 ): RerunTarget {
   const { test, database } = resolved;

@@ -7,7 +7,7 @@
 import { errorMessage } from "../../checker/base/text.js";
 import type { History } from "../../checker/history/operation.js";
 import type { Pattern } from "../../checker/pattern.js";
-import type { Baseline, RunStarted } from "../../checker/run/run-record.js";
+import type { HealthyService, RunStarted } from "../../checker/run/run-record.js";
 import { effectsOf } from "../../checker/run/tested.js";
 import type { System, Time, UndoJournal } from "../../nemesis/index.js";
 import { nameClient } from "../../nemesis/system.js";
@@ -130,7 +130,7 @@ interface Agreement {
 /** A run whose history has begun. */
 export interface Run extends ConnectedRun {
   /** The failover is added to the baseline when a trial has measured it. */
-  baseline: Baseline;
+  baseline: HealthyService;
   readonly rate: RateController;
   readonly parameters: WorkloadParameters;
   readonly tracker: RunTracker;
@@ -228,7 +228,7 @@ export async function connectClients({ threads }: ConnectedRun): Promise<void> {
 const KEY_PERIOD_MS = 15_000;
 
 /** Begins the history with the set-up of the run and its baseline. */
-export function beginRun(connected: ConnectedRun, baseline: Baseline): Run {
+export function beginRun(connected: ConnectedRun, baseline: HealthyService): Run {
   const { test, clients, workload, database, plan, history } = connected;
   const { seed, concurrency } = test;
   const timeLimitMs =

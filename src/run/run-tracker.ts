@@ -16,8 +16,8 @@ import { isErrorOf, isMismatchError, isRefusal } from "../../checker/history/out
 import { Timeline } from "../../checker/run/outages.js";
 import type { OperationKind } from "../../checker/run/performance-details.js";
 import {
-  type Baseline,
   fieldsOf,
+  type HealthyService,
   nodeExit,
   probeRequest,
   type Service,
@@ -138,7 +138,7 @@ export class RunTracker {
   /** The kinds of requests that the other nodes have served since; "partly" if one failed afterwards. */
   readonly #servedMeanwhile = new Map<OperationKind, "fully" | "partly">();
 
-  constructor(workload: Workload, baseline: Baseline, refuted?: AbortSignal) {
+  constructor(workload: Workload, baseline: HealthyService, refuted?: AbortSignal) {
     this.#refuted = refuted;
     this.#workload = workload;
     this.ledger = new Ledger(workload);

@@ -15,8 +15,8 @@ import { LONG_MS } from "../../checker/run/situations.js";
 import { findStatedFailover } from "../core/database.js";
 import { COMPETING_CLIENTS, LONG_ABSENCE, listTraitsOfEffect } from "../core/traits.js";
 import { listEffects, listFaults, type Trial } from "../core/trial.js";
-import { measureBaseline } from "./baseline.js";
 import { noteFailover } from "./failover.js";
+import { measureHealthyService } from "./healthy-service.js";
 import { watchProcessorTime } from "./processor-time.js";
 import { readBack, readBackAll } from "./read-back.js";
 import { beginRun, connectClients, prepareRun, type Run, type RunInput } from "./run-context.js";
@@ -31,7 +31,7 @@ import { ExitWatch, notePrograms, watchLag, watchLeader } from "./watches.js";
  * Measures the baseline, runs the trials of the plan, and reads everything back. All events are
  * recorded in `input.history`.
  */
-export async function runTrials(input: RunInput, measure = measureBaseline): Promise<void> {
+export async function runTrials(input: RunInput, measure = measureHealthyService): Promise<void> {
   const connected = prepareRun(input);
   const { signal, history, clients, threads, prober, hold } = connected;
   // The wait for each node adds a listener.

@@ -7,7 +7,7 @@ import { readdirSync } from "node:fs";
 import { basename, join } from "node:path";
 import { takeWhile, uniq } from "es-toolkit";
 import { SILENT_OBSERVER } from "../core/observer.js";
-import type { ClusterEnd, ClusterRecord, RunSummary } from "../record/cluster.js";
+import type { ClusterEnd, ClusterRecord, ClusterSummary } from "../record/cluster.js";
 import { keepSettled, listTrialRecords, type SearchRecord } from "../record/records.js";
 import { summarizeRun } from "../record/summary.js";
 import type { TrialRecord } from "../record/trial.js";
@@ -74,7 +74,7 @@ interface StoppedSearch {
   readonly records: readonly SearchRecord[];
   readonly shares: readonly SubjectShare[];
   /** As in `SearchOptions`. */
-  readonly summarize?: (run: FinishedRun) => RunSummary;
+  readonly summarize?: (run: FinishedRun) => ClusterSummary;
 }
 
 /** Checks the histories of the clusters that have no verdict, and returns the records that they add. */
@@ -93,7 +93,7 @@ export async function recoverRecords(search: StoppedSearch): Promise<readonly Se
   const describeVerdict = (
     run: Omit<FinishedRun, "interrupted" | "warnings">,
     end: ClusterEnd = { kind: "judged" },
-  ): Omit<LateVerdict, "trials"> & { readonly summary: RunSummary } => ({
+  ): Omit<LateVerdict, "trials"> & { readonly summary: ClusterSummary } => ({
     end,
     status: run.verdict.status,
     because: run.verdict.because,

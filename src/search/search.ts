@@ -21,7 +21,7 @@ import {
   blamesDefinition,
   type ClusterEnd,
   type ClusterRecord,
-  type RunSummary,
+  type ClusterSummary,
 } from "../record/cluster.js";
 import { hasOnlyKnown, isKnown } from "../record/known.js";
 import {
@@ -57,7 +57,7 @@ export interface SearchOptions extends Pick<PoolOptions<Job>, "jobs" | "out" | "
   /** The records of an earlier process, from which this search goes on. */
   readonly earlier: readonly SearchRecord[];
   /** Default: `summarizeRun`. */
-  readonly summarize?: (run: FinishedRun) => RunSummary;
+  readonly summarize?: (run: FinishedRun) => ClusterSummary;
   /** Runs a test on a new cluster, which starts for this job. */
   readonly runCluster: (
     test: ResolvedTest,
@@ -478,7 +478,7 @@ class Search {
   }
 
   /** Sums up the run of a cluster, and removes its folder unless that is still of use. */
-  #summarize(cluster: Cluster, run: FinishedRun, end: ClusterEnd): RunSummary {
+  #summarize(cluster: Cluster, run: FinishedRun, end: ClusterEnd): ClusterSummary {
     const { summarize = summarizeRun, signal, known = [] } = this.#options;
     const found = summarize(run);
     // Such a cluster is a part of a pass, and may be the only one that says what that has left out.

@@ -3,7 +3,7 @@
 import { groupBy, minBy } from "es-toolkit";
 import { isReadBack, type ServiceWithout } from "../core/trial.js";
 import type { Score } from "../diagnosis/scorecard.js";
-import { type ClusterRecord, isAbandonedWait, type RunSummary } from "../record/cluster.js";
+import { type ClusterRecord, type ClusterSummary, isAbandonedWait } from "../record/cluster.js";
 import {
   listClusterRecords,
   listEndedClusters,
@@ -36,7 +36,7 @@ export interface Review {
   /** The violations for which it cannot be recommended, whatever else it shows. */
   readonly missed: readonly Score[];
   /** Its first crash or hang. */
-  readonly failure: RunSummary["problem"];
+  readonly failure: ClusterSummary["problem"];
   /** The cluster that has shown it. */
   readonly failed: ClusterRecord | undefined;
   /** A whole run that says why walks would be in vain, as when the nodes do not start. */

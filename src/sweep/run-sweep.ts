@@ -18,7 +18,7 @@ import { nameSignature } from "../diagnosis/signature.js";
 import { CLUSTERS_DIR } from "../directory/files.js";
 import { requireResourcesOfAll } from "../harness/requirements.js";
 import { IN_BACKGROUND } from "../harness/run-controls.js";
-import type { RequestCount, RunSummary, Speed } from "../record/cluster.js";
+import type { ClusterSummary, RequestCount, Speed } from "../record/cluster.js";
 import { listClusterRecords, type SearchRecord } from "../record/records.js";
 import { openResultsFile } from "../record/results-file.js";
 import { summarizeRun } from "../record/summary.js";
@@ -206,7 +206,7 @@ function describeRun({ settings, runs }: PlannedSweep, { group, label }: Job): s
 }
 
 /** What a sweep keeps of a run. It measures nothing itself: the figures are those of the verdict. */
-function summarizeWithFigures(run: FinishedRun): RunSummary {
+function summarizeWithFigures(run: FinishedRun): ClusterSummary {
   const { verdicts, expectedChecks } = run.verdict;
   // A run that has nothing left to refute is evidence like any other.
   const lacking = verdicts.filter(

@@ -10,7 +10,7 @@ import {
   describeScope,
   type SearchScope,
 } from "../../src/gate/conclusion.js";
-import type { ClusterRecord, RunSummary } from "../../src/record/cluster.js";
+import type { ClusterRecord, ClusterSummary } from "../../src/record/cluster.js";
 import type { SearchRecord } from "../../src/record/records.js";
 import { findUntestedPromise } from "../../src/search/shares.js";
 import { planReference } from "../config/plan-test.js";
@@ -31,7 +31,7 @@ function recordRun(cluster: number, status: ClusterRecord["status"]): ClusterRec
     untested: [],
   };
   const summary = { dir: `${cluster}`, proven: status, outline, findings: [] as unknown };
-  return recordCluster(cluster, status, { summary: summary as RunSummary });
+  return recordCluster(cluster, status, { summary: summary as ClusterSummary });
 }
 
 function conclude(records: readonly SearchRecord[], scope = SCOPE) {

@@ -5,7 +5,7 @@
 
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
-import type { RunSummary } from "../../src/record/cluster.js";
+import type { ClusterSummary } from "../../src/record/cluster.js";
 import {
   joinSearches,
   keepSettled,
@@ -424,7 +424,9 @@ function runCampaign(count: number, endings: readonly Ending[]) {
       end: ending === "stalled" ? "cut" : "whole",
     } as const;
     const hasStarted = ending !== "no start";
-    const summary = hasStarted ? ({ hasRecovered: ending !== "stalled" } as RunSummary) : undefined;
+    const summary = hasStarted
+      ? ({ hasRecovered: ending !== "stalled" } as ClusterSummary)
+      : undefined;
     const end = hasStarted ? ({ kind: "judged" } as const) : NO_START.end;
     const ended = {
       ...NO_START,

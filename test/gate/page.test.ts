@@ -5,7 +5,7 @@ import type { Outline } from "../../src/diagnosis/outline.js";
 import { type FinishedSuite, writeSuitePage } from "../../src/gate/page.js";
 import { listLanes } from "../../src/gate/search-picture.js";
 import { type Attempt, describeFailure, type TestResult } from "../../src/gate/test-result.js";
-import type { RunSummary } from "../../src/record/cluster.js";
+import type { ClusterSummary } from "../../src/record/cluster.js";
 import { freshDir } from "../cli/kvtest.js";
 import { recordCluster, recordTrial } from "../search/search-records.js";
 
@@ -189,7 +189,7 @@ test("each defect has its story and its line, and each failed cluster links to i
     const summary = { dir, outline: OUTLINE, findings: [{ violation: { signature: "crash" } }] };
     return recordCluster(cluster, "invalid", {
       endedMs: 1000,
-      summary: summary as unknown as RunSummary,
+      summary: summary as unknown as ClusterSummary,
     });
   });
   const page = await writePage({

@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import { describeSearch as formatProgress } from "../../src/cli/progress-text.js";
 import { createGatePolicy, describeProgress, type GatePlan } from "../../src/gate/policy.js";
-import type { RunSummary } from "../../src/record/cluster.js";
+import type { ClusterSummary } from "../../src/record/cluster.js";
 import type { SearchRecord } from "../../src/record/records.js";
 import type { JobLabel, TrialRecord } from "../../src/record/trial.js";
 import { judgeSearch } from "../../src/search/evidence.js";
@@ -187,7 +187,9 @@ test.each<[string, string | undefined, number, boolean]>([
 ])(
   "a gate that has found a hang stops only a wait that adds nothing: one for %s",
   (_, suspected, elapsedMs, isStopped) => {
-    const summary = { findings: [{ violation: { signature: "hang" } }] } as unknown as RunSummary;
+    const summary = {
+      findings: [{ violation: { signature: "hang" } }],
+    } as unknown as ClusterSummary;
     const state = describeSearch({
       records: [recordCluster(1, "invalid", { summary })],
       elapsedMs,
@@ -285,7 +287,9 @@ test("after its time, a gate says for how long a parked cluster may keep it, and
       describeSearch({ records: [...records, ...more], others: [parked], elapsedMs }),
     ).overtime;
   const findings = [{ violation: { signature: "lost-writes" } }];
-  const failed = recordCluster(9, "invalid", { summary: { findings } as unknown as RunSummary });
+  const failed = recordCluster(9, "invalid", {
+    summary: { findings } as unknown as ClusterSummary,
+  });
 
   expect(findOvertime(FOR_MS - 1000)).toBeUndefined();
   expect(findOvertime(FOR_MS)).toEqual({ ms: 25_000, isLimit: true, reasons: ["a possible hang"] });

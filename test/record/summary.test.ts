@@ -6,7 +6,7 @@ import { describeCount, formatKnownList } from "../../src/diagnosis/defects.js";
 import { NO_FAULTS } from "../../src/diagnosis/outline.js";
 import { diagnose } from "../../src/diagnosis/violations.js";
 import { describeFailure } from "../../src/gate/test-result.js";
-import type { RunSummary } from "../../src/record/cluster.js";
+import type { ClusterSummary } from "../../src/record/cluster.js";
 import { joinClusters, summarizeRun } from "../../src/record/summary.js";
 import { freshDir } from "../cli/kvtest.js";
 import { failedWalk } from "../report/failed-walk.js";
@@ -22,7 +22,11 @@ const wrong = { ...summarize(failedWalk()), workload: "unique-register" };
 const [finding] = wrong.findings;
 
 /** A run whose answers were all right, with a failure of another signature. */
-const failOtherwise = (signature: string, title: string, steps = ["n1 exits."]): RunSummary => ({
+const failOtherwise = (
+  signature: string,
+  title: string,
+  steps = ["n1 exits."],
+): ClusterSummary => ({
   ...summarize(validRun()),
   command: `npx kvtest run --like ${signature}-${steps.length}`,
   workload: "register",
@@ -44,7 +48,8 @@ const failOtherwise = (signature: string, title: string, steps = ["n1 exits."]):
 });
 const crashed = failOtherwise("crash-01", "a node crashed");
 
-const toCluster = (summary: RunSummary) => ({ status: "invalid", because: "", summary }) as const;
+const toCluster = (summary: ClusterSummary) =>
+  ({ status: "invalid", because: "", summary }) as const;
 const clusters = [wrong, crashed].map(toCluster);
 
 function tell(failed: typeof clusters): string {

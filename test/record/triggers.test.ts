@@ -9,7 +9,7 @@ import type { KnownDefect } from "../../src/core/traits.js";
 import { describeCount, type Failure, formatKnownList } from "../../src/diagnosis/defects.js";
 import { concludeSearch } from "../../src/gate/conclusion.js";
 import { listDetours } from "../../src/gate/go-around.js";
-import type { RunSummary } from "../../src/record/cluster.js";
+import type { ClusterSummary } from "../../src/record/cluster.js";
 import type { SearchRecord } from "../../src/record/records.js";
 import type { TrialRecord } from "../../src/record/trial.js";
 import { groupFailures } from "../../src/record/triggers.js";
@@ -38,7 +38,7 @@ function summarize(
   cluster: number,
   signatures: readonly string[],
   trials: readonly TrialRecord[],
-): RunSummary {
+): ClusterSummary {
   const findings = signatures.map((signature) => ({
     violation: { signature, title: signature },
     signatures: [signature],
@@ -61,7 +61,7 @@ function summarize(
     command: `like ${cluster}`,
     proven: findings[0] ? "invalid" : "valid",
   };
-  return { ...run, outline, findings, trials: trials.length } as unknown as RunSummary;
+  return { ...run, outline, findings, trials: trials.length } as unknown as ClusterSummary;
 }
 
 /** Runs clusters of up to six walks one after the other, and avoids traits as a gate does. */

@@ -9,7 +9,7 @@ import {
   CAUSES,
   type ClusterEnd,
   type ClusterRecord,
-  type RunSummary,
+  type ClusterSummary,
   SIGNS,
   STOPPERS,
 } from "../../src/record/cluster.js";
@@ -175,7 +175,7 @@ test("for any records, each bad event is a defect, prevents a pass, or stands in
           proven: status,
           outline,
           findings: [],
-        } as unknown as RunSummary;
+        } as unknown as ClusterSummary;
         return [
           ...one.trials.map((trial) => recordTrial(i, trial)),
           recordCluster(i, status, { end, summary }),

@@ -14,7 +14,7 @@ import { addKeptShares } from "../../src/gate/kept-shares.js";
 import { selectSuite } from "../../src/gate/select-tests.js";
 import type { GivenOptions } from "../../src/option.js";
 import { createNumbering } from "../../src/plan/written-plan.js";
-import type { RunSummary } from "../../src/record/cluster.js";
+import type { ClusterSummary } from "../../src/record/cluster.js";
 import { keepWalk } from "../../src/rerun/keep-walk.js";
 import type { Rerun, RerunLog, Version } from "../../src/rerun/reruns.js";
 import { createTarget } from "../../src/rerun/target.js";
@@ -26,7 +26,7 @@ const FAILED = {
     { violation: { signature: "lost-writes" }, signatures: [], trials: [0], proofFaults: [] },
   ],
   outline: {},
-} as unknown as RunSummary;
+} as unknown as ClusterSummary;
 
 const WALK = [
   "walk with waits of 1500ms",

@@ -7,7 +7,7 @@ import { range } from "es-toolkit";
 import { draw } from "../../checker/base/random.js";
 import type { ResolvedTest } from "../../src/core/resolved-test.js";
 import type { TrialEnd } from "../../src/core/trial.js";
-import type { RunSummary } from "../../src/record/cluster.js";
+import type { ClusterSummary } from "../../src/record/cluster.js";
 import type { SearchRecord } from "../../src/record/records.js";
 import type { JobLabel } from "../../src/record/trial.js";
 import { findOpenVersion, judgeReruns, type RerunVerdict } from "../../src/rerun/next-rerun.js";
@@ -262,6 +262,6 @@ function endCluster(
     status: isUnknown ? "unknown" : proven,
     because: "",
     neighbours: 1,
-    summary: { dir: null, findings } as unknown as RunSummary,
+    summary: { dir: null, findings } as unknown as ClusterSummary,
   };
 }

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import type { ResolvedTest } from "../../src/core/resolved-test.js";
-import type { ClusterRecord, RunSummary } from "../../src/record/cluster.js";
+import type { ClusterRecord, ClusterSummary } from "../../src/record/cluster.js";
 import type { SearchRecord } from "../../src/record/records.js";
 import type { TrialRecord } from "../../src/record/trial.js";
 import { judgeReruns } from "../../src/rerun/next-rerun.js";
@@ -55,7 +55,7 @@ const recordRerun = (more: Partial<TrialRecord> = {}, cluster = 0): TrialRecord 
 /** The end of cluster 0. If it is invalid, it has lost a write. */
 function recordEnd(status: ClusterRecord["status"], more: Partial<ClusterRecord> = {}) {
   const finding = { signatures: [LOST], violation: { signature: LOST, title: "a write was lost" } };
-  const summary = { findings: status === "invalid" ? [finding] : [] } as unknown as RunSummary;
+  const summary = { findings: status === "invalid" ? [finding] : [] } as unknown as ClusterSummary;
   return recordCluster(0, status, { first: LABEL, summary, ...more });
 }
 

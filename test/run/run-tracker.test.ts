@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 import type { HistoryEvent } from "../../checker/history/event.js";
-import type { Baseline } from "../../checker/run/run-record.js";
+import type { HealthyService } from "../../checker/run/run-record.js";
 import { RunTracker } from "../../src/run/run-tracker.js";
 import { workloads } from "../../src/workload/presets.js";
 
@@ -10,7 +10,9 @@ test.each([
 ])(
   "if a write fails that %s which is away, the others serve only some: %s",
   (_, expected, place) => {
-    const tracker = new RunTracker(workloads.register(), { services: [] } as unknown as Baseline);
+    const tracker = new RunTracker(workloads.register(), {
+      services: [],
+    } as unknown as HealthyService);
     const write = { process: 0, f: "write", key: "a", value: 1, node: "n2" };
     const away = { fault: "f1", nodes: ["n1"], how: "down" };
     const events = [

@@ -3,7 +3,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 import { SLOW_DISK } from "../../src/core/trial.js";
-import type { RunSummary } from "../../src/record/cluster.js";
+import type { ClusterSummary } from "../../src/record/cluster.js";
 import type { SearchRecord } from "../../src/record/records.js";
 import type { TrialRecord } from "../../src/record/trial.js";
 import { judgeSearch, type SearchShare } from "../../src/search/evidence.js";
@@ -137,7 +137,7 @@ test("a drawn test without a verdict prevents a pass only if its database has st
   const judge = (hasStalled: boolean) => {
     const drawn = {
       whole: { share: "drawn", number: 0 },
-      summary: { hasRecovered: !hasStalled } as RunSummary,
+      summary: { hasRecovered: !hasStalled } as ClusterSummary,
     };
     const passed = [recordTrial(0), recordCluster(0, "valid")];
     return judgeSearch([USUAL], [...passed, recordCluster(1, "unknown", drawn)]).status;
@@ -250,7 +250,7 @@ test("the time goes to the share that is furthest behind its part, with the tria
 });
 
 test("no records of clusters that have passed turn the evidence of a defect into a pass", () => {
-  const summary = {} as RunSummary;
+  const summary = {} as ClusterSummary;
   const evidence = fc.constantFrom<readonly SearchRecord[]>(
     [recordTrial(0), recordCluster(0, "invalid")],
     [recordCluster(0, "unknown", { end: { kind: "suspect", sign: "crash", cause: "unclear" } })],

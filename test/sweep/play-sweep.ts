@@ -4,7 +4,7 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import type { CheckName } from "../../checker/judge.js";
 import type { Score } from "../../src/diagnosis/scorecard.js";
-import type { RunSummary, Speed } from "../../src/record/cluster.js";
+import type { ClusterSummary, Speed } from "../../src/record/cluster.js";
 import type { SearchRecord } from "../../src/record/records.js";
 import type { JobLabel } from "../../src/record/trial.js";
 import type { ClusterState, Job } from "../../src/search/policy.js";
@@ -171,7 +171,7 @@ function tryOutages({ share }: JobLabel, { survives = 1, needs }: Store, nodes: 
   return end < 0 ? services : services.slice(0, end + 1);
 }
 
-function summarize(job: JobLabel, store: Store, expected: readonly CheckName[]): RunSummary {
+function summarize(job: JobLabel, store: Store, expected: readonly CheckName[]): ClusterSummary {
   const { ms = 1, stale = 0, violates = [], undecided = [] } = store;
   const isCalm = job.share.endsWith(SHARES.figures);
   const violated = [
@@ -208,7 +208,7 @@ function summarize(job: JobLabel, store: Store, expected: readonly CheckName[]):
 
   const crashes = store.fault === (isCalm ? "crashes after the load" : "crashes in walks");
   const isInvalid = scorecard.some(({ status, isExpected }) => status === "invalid" && isExpected);
-  const summary: Partial<RunSummary> = {
+  const summary: Partial<ClusterSummary> = {
     dir: join(SWEEP_DIR, "clusters", `${job.share} ${job.number}`),
     proven: crashes || isInvalid ? "invalid" : "valid",
     command: "",
@@ -234,7 +234,7 @@ function summarize(job: JobLabel, store: Store, expected: readonly CheckName[]):
       wasBusy: isCalm ? store.wasBusy === true : true,
     },
   };
-  return summary as RunSummary;
+  return summary as ClusterSummary;
 }
 
 /** The medians of its periods scatter by a tenth. */

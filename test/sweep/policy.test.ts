@@ -1,7 +1,7 @@
 /** Which jobs a sweep gives out, which tests they get, and when its clusters are stopped. */
 
 import { beforeAll, expect, test } from "vitest";
-import type { RunSummary } from "../../src/record/cluster.js";
+import type { ClusterSummary } from "../../src/record/cluster.js";
 import {
   listClusterRecords,
   listTrialRecords,
@@ -103,10 +103,10 @@ test.each<[string, boolean, number, "invalid" | "unknown", boolean]>([
   ["another setting has crashed", true, 1, "invalid", false],
   ["its setting only lacks evidence", true, 0, "unknown", false],
 ])("a cluster is stopped or not if %s", (_, isParked, group, status, isStopped) => {
-  const summary = { problem: { status, because: "" } } as RunSummary;
+  const summary = { problem: { status, because: "" } } as ClusterSummary;
   const records = [
     recordCluster(0, "unknown", { group: 0 }),
-    recordCluster(1, "valid", { group: 0, summary: {} as RunSummary }),
+    recordCluster(1, "valid", { group: 0, summary: {} as ClusterSummary }),
     recordCluster(2, status, { group, summary }),
   ];
   const cluster = describeCluster(null, { group: 0, isParked });

@@ -7,7 +7,7 @@
  */
 
 import { isErrorOf } from "../../checker/history/outcome.js";
-import type { Baseline, FailedService, Service } from "../../checker/run/run-record.js";
+import type { FailedService, HealthyService, Service } from "../../checker/run/run-record.js";
 import { describeFailure, isConditional } from "../../checker/run/services.js";
 import { UNKNOWN_NODE } from "../core/client.js";
 import { PROBE_PREFIX } from "../core/encoding.js";
@@ -27,7 +27,7 @@ const RETRY_MS = 100;
  * sent, so the history of the workload is not affected. What the smoke test of a definition has
  * found out about reads is not measured again.
  */
-export async function measureBaseline(run: ConnectedRun): Promise<Baseline> {
+export async function measureHealthyService(run: ConnectedRun): Promise<HealthyService> {
   const { prober, clients } = run;
   const unknown = { services: [], failed: [], failAbsent: [], rate: null };
   if (run.skipsBaseline) return { ...unknown, leader: null };
@@ -111,7 +111,7 @@ async function measureServices(
   run: ConnectedRun,
   prober: Prober,
   knownReaders: readonly string[],
-): Promise<Pick<Baseline, "services" | "failed">> {
+): Promise<Pick<HealthyService, "services" | "failed">> {
   const { clients, serving, test } = run;
   const services: Service[] = [];
   let failed: FailedService[] = [];
