@@ -13,6 +13,7 @@ import {
   type SearchRecord,
 } from "../record/records.js";
 import type { TrialRecord } from "../record/trial.js";
+import { hasVerdict, hasViolation } from "../record/weigh.js";
 import { type Html, html } from "../report/chart/html.js";
 import { CHART_CONFIG, renderChart } from "../report/chart/svg-chart.js";
 import { isRerun } from "../rerun/policy.js";
@@ -134,7 +135,7 @@ export async function drawSearch(
     trials.map((trial) => ({ ...toRow(name, trial), mix: label(trial.mix) })),
   );
   const marks = lanes
-    .filter(({ cluster }) => cluster.status !== "valid")
+    .filter(({ cluster }) => !hasVerdict(cluster) || hasViolation(cluster))
     .map((lane) => ({ ...toRow(lane.name, lane), ...markLane(lane) }));
 
   const spec = (width: number): TopLevelSpec => ({

@@ -19,7 +19,8 @@ import { listSections, type Section } from "../diagnosis/sections.js";
 import { listParagraphs } from "../diagnosis/story-text.js";
 import { nameBugReport } from "../directory/files.js";
 import { findPage, findProof } from "../directory/page-links.js";
-import { hasOnlyKnown, isKnown } from "../record/known.js";
+import { acceptKnown, isKnown } from "../record/known.js";
+import { hasVerdict, hasViolation } from "../record/weigh.js";
 import { renderAssertions } from "../report/assertions-section.js";
 import { type Content, type Html, html } from "../report/chart/html.js";
 import { renderVerdictIcon } from "../report/chart/verdict-icon.js";
@@ -189,13 +190,14 @@ const listUntested = (lanes: readonly Lane[]): readonly Untested[] =>
 async function renderSearch(test: ShownTest): Promise<Html> {
   const { id, lanes, renderHeading } = test;
   const picture = await drawSearch(`${id}-search`, lanes, (lane) => markLane(lane, test));
-  const has = (wanted: string): boolean => lanes.some(({ cluster }) => cluster.status === wanted);
   const notes = [
     "Each row is a cluster, and each bar a trial in the colour of its mix. Pale parts are the start and the last checks.",
     lanes.some((lane) => markLane(lane, test).isNew)
       ? " ✕ names the defects of a cluster, and links to them."
       : "",
-    has("unknown") ? " ? marks a cluster without a verdict." : "",
+    lanes.some(({ cluster }) => !hasVerdict(cluster))
+      ? " ? marks a cluster without a verdict."
+      : "",
   ];
   return html`<div class="search">${renderHeading("Clusters and their trials")}<p class="note">${notes}</p>
 ${picture}${explainMixes(lanes)}</div>`;
@@ -215,11 +217,11 @@ function markLane({ cluster }: Lane, { id, result, pageDir }: ShownTest): LaneMa
     )
     .filter((place) => place >= 0)
     .toSorted((a, b) => a - b);
-  const isAccepted = hasOnlyKnown(known, cluster);
-  const failure = isAccepted ? "known" : `✕ ${places.map(labelDefect).join(" ")}`;
+  const isNew = hasViolation(cluster, acceptKnown(known));
+  const failure = isNew ? `✕ ${places.map(labelDefect).join(" ")}` : "known";
   return {
-    text: cluster.status === "invalid" ? failure : "?",
-    isNew: cluster.status === "invalid" && !isAccepted,
+    text: hasViolation(cluster) ? failure : "?",
+    isNew,
     href:
       findProof(dir, pageDir, defects[places[0] ?? -1]?.name) ??
       (places.length === 0 ? `#${id}` : `#${id}-${places[0]}`),

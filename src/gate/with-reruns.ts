@@ -7,6 +7,7 @@ import { minBy, sumBy } from "es-toolkit";
 import type { ClusterRecord } from "../record/cluster.js";
 import { listClusterRecords, listTrialRecords } from "../record/records.js";
 import { isNeeded, type JobLabel } from "../record/trial.js";
+import { hasViolation } from "../record/weigh.js";
 import {
   createRerunPolicy,
   isOfReruns,
@@ -85,7 +86,7 @@ export const leaveOutReruns = (state: SearchState): SearchState => ({
  * uses up its cluster, so the time in which their clusters have started and ended counts too.
  */
 function measureUse({ records, others }: SearchState, isOwn: (job: JobLabel) => boolean): number {
-  const failed = records.findIndex((one) => one.kind === "cluster" && one.status === "invalid");
+  const failed = records.findIndex((one) => one.kind === "cluster" && hasViolation(one));
   const later = records.slice(failed + 1);
   const trials = listTrialRecords(records);
   const measureOverhead = ({ cluster, first, tookMs = 0 }: ClusterRecord): number => {

@@ -117,6 +117,12 @@ export const selectClusters = (
 export const hasVerdict = ({ status }: Pick<ClusterRecord, "status">): boolean =>
   status !== "unknown";
 
+/** Whether the history of a cluster has a violation that counts. One that was stopped may have one too. */
+export function hasViolation(cluster: ClusterRecord, judge = BY_VERDICT): boolean {
+  const { status, isKnown = false } = judge(cluster);
+  return status === "invalid" && !isKnown;
+}
+
 /** Whether a run with only known defects has still tested all that its trials were for. */
 export const isWhollyTested = (
   trials: readonly Pick<TrialRecord, "end">[],

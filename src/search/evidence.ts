@@ -10,6 +10,7 @@ import type { ClusterRecord } from "../record/cluster.js";
 import { keepSettled, listJobs, type SearchRecord } from "../record/records.js";
 import type { JobLabel, TrialRecord } from "../record/trial.js";
 import {
+  hasViolation,
   type Judge,
   selectClusters,
   type WeighedCluster,
@@ -256,7 +257,7 @@ export function judgeSearch(
   const known = selectClusters(weighed, "known");
   const passed = [...selectClusters(weighed, "passed"), ...(isTested ? known : [])];
   const [suspect] = selectClusters(weighed, "suspect");
-  if (suspect?.record.status === "invalid") {
+  if (suspect && hasViolation(suspect.record)) {
     const because = `Beside a known defect, a cluster has stopped serving or agreeing, and that was not decided. ${suspect.because}`;
     return {
       ...conclude("unknown", [suspect]),

@@ -23,7 +23,7 @@ import {
   type ClusterRecord,
   type ClusterSummary,
 } from "../record/cluster.js";
-import { hasOnlyKnown, isKnown } from "../record/known.js";
+import { acceptKnown, hasOnlyKnown, isKnown } from "../record/known.js";
 import {
   keepSettled,
   listClusterRecords,
@@ -32,6 +32,7 @@ import {
 } from "../record/records.js";
 import { summarizeRun } from "../record/summary.js";
 import type { TrialRecord } from "../record/trial.js";
+import { hasViolation } from "../record/weigh.js";
 import type { FinishedRun } from "../run/result.js";
 import {
   AGE_MAX_MS,
@@ -151,7 +152,7 @@ class Search {
   }
 
   #isViolation(cluster: ClusterRecord): boolean {
-    return cluster.status === "invalid" && !hasOnlyKnown(this.#options.known ?? [], cluster);
+    return hasViolation(cluster, acceptKnown(this.#options.known));
   }
 
   /** Only its record says whether the failure of a cluster is a known one. */

@@ -17,7 +17,7 @@ test.each<[string, () => Promise<unknown>]>([
   ["invalid value for jobs: ", () => runSuite(suite, { jobs: 0 })],
   ['no test contains `only` "--seed"', () => runSuite(suite, { only: "--seed" })],
   ["`readQuorum` 2 requires `readFrom` quorum", () => runTest({ ...STORE, readQuorum: 2 })],
-  ['"run --nodes"', () => runTest({ ...STORE, timeLimit: "run --nodes" })],
+  ['"run --nodes"', () => runTest({ ...STORE, timeLimit: "run --nodes" as "1s" })],
   ["invalid value for nodes: ", () => runSweep({ ...STORE, compare: { nodes: [0, 3] } })],
 ])("an error names the option and not its flag: %s", async (text, call) => {
   const { message, problems } = (await call().catch((error: unknown) => error)) as UsageError;
