@@ -1,22 +1,30 @@
 // Says which parts of the code may import which others. `npm run lint` checks it.
 
+/** The files of these two folders, without the parts that they contain. */
+const CORE = "src/core/(?!option\\.|plan/|workload/)[\\w-]+";
+const RUN = "src/run/(?!placement/)[\\w-]+";
+
 /** A part may import itself and the parts of earlier rows. src/README.md has the same map. */
 const LAYERS = [
-  ["checker", "nemesis", "src/option"],
-  ["src/workload"],
-  ["src/core"],
-  ["src/cluster", "src/diagnosis", "src/plan"],
-  ["src/report", "src/upgrade"],
-  ["src/directory"],
-  ["src/check"],
-  ["src/run"],
-  ["src/database", "src/maelstrom", "src/reference"],
+  ["checker", "nemesis", "src/core/option"],
+  ["src/core/workload"],
+  [CORE],
+  ["src/core/plan", "src/cluster", "src/result/diagnosis"],
+  ["src/result/report", "src/result/upgrade"],
+  ["src/result/directory"],
+  ["src/result/check"],
+  ["src/store/database", "src/store/maelstrom", "src/store/reference"],
   ["src/config"],
-  ["src/harness"],
-  ["src/record"],
-  ["src/search"],
-  ["src/rerun"],
-  ["src/cleanup", "src/gate", "src/script", "src/setup", "src/shell", "src/sweep"],
+  [RUN],
+  ["src/run/placement"],
+  ["src/search/record"],
+  ["src/search/pool"],
+  ["src/search/rerun"],
+  [
+    ...["cleanup", "gate", "sweep"].map((name) => `src/search/${name}`),
+    ...["script", "shell"].map((name) => `src/debug/${name}`),
+    "src/setup",
+  ],
   ["src/library"],
   ["src/build", "src/build-types", "src/cli", "src/index", "src/vitest", "src/worker"],
 ];
@@ -24,10 +32,10 @@ const LAYERS = [
 /** Every part may import this one. */
 const BASE = "checker/base";
 /** The nodes of the reference store are a program of their own. */
-const SERVER = "src/reference/server";
+const SERVER = "src/store/reference/server";
 /** These are its protocols, which the simulator runs too. */
 const CORES = ["protocol", "quorum", "raft", "create-core"].map((name) => `${SERVER}/${name}`);
-const PAGE = "src/report/page";
+const PAGE = "src/result/report/page";
 
 /** The development packages that the product may import. The build puts them into its bundles. */
 const BUNDLED = [
@@ -66,13 +74,13 @@ export default {
 
     // These parts may import less than their layer allows.
     allowOnly(BASE, []),
-    allowOnly("src/workload", ["checker", "src/option"]),
+    allowOnly("src/core/workload", ["checker", "src/core/option"]),
     allowOnly(SERVER, []),
     allowOnly(`${SERVER}/create-core`, CORES),
     allowOnly(`${SERVER}/quorum`, [`${SERVER}/protocol`]),
     allowOnly(`${SERVER}/raft`, [`${SERVER}/protocol`]),
     allowOnly(`${SERVER}/protocol`, []),
-    allowOnly(PAGE, ["checker", "src/diagnosis", "src/report"]),
+    allowOnly(PAGE, ["checker", "src/result/diagnosis", "src/result/report"]),
 
     forbid(
       "the server is another program",
@@ -80,8 +88,8 @@ export default {
       { path: within(SERVER), pathNot: within(...CORES) },
     ),
     forbid(
-      "only the harness starts a run",
-      { pathNot: within("src/harness/run-test") },
+      "only the placement starts a run",
+      { pathNot: within("src/run/placement/run-test") },
       { path: within("src/run/run") },
     ),
 

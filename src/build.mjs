@@ -44,13 +44,15 @@ const pureCheckers = {
 
 /** The script and the style of the reports. */
 async function buildPage() {
-  const { compilePlots } = await createJiti(import.meta.url).import("./report/latency-plot.ts");
+  const { compilePlots } = await createJiti(import.meta.url).import(
+    "./result/report/latency-plot.ts",
+  );
   note(
     await build({
-      entryPoints: [fromRoot("src/report/page/main.ts")],
+      entryPoints: [fromRoot("src/result/report/page/main.ts")],
       plugins: [pureCheckers],
       define: { PLOTS: JSON.stringify(compilePlots()) },
-      outfile: fromRoot("dist/src/report/page.bundle.js"),
+      outfile: fromRoot("dist/src/result/report/page.bundle.js"),
       bundle: true,
       minify: true,
       format: "iife",
@@ -62,8 +64,8 @@ async function buildPage() {
   );
 
   await build({
-    entryPoints: [fromRoot("src/report/style.css")],
-    outfile: fromRoot("dist/src/report/style.css"),
+    entryPoints: [fromRoot("src/result/report/style.css")],
+    outfile: fromRoot("dist/src/result/report/style.css"),
     minifyWhitespace: true,
     logLevel: "warning",
   });
@@ -78,7 +80,7 @@ const ENTRY_POINTS = [
   "src/cli/status-thread",
   "src/cluster/guardian-process",
   "src/index",
-  "src/reference/server/main",
+  "src/store/reference/server/main",
   "src/vitest",
   "src/worker",
 ];
@@ -176,9 +178,11 @@ async function writeSchemas() {
  */
 async function buildHostPrograms() {
   const hostPrograms = await build({
-    entryPoints: ["cluster/host-agent", "cluster/guardian-process", "reference/server/main"].map(
-      (name) => fromRoot(`src/${name}.ts`),
-    ),
+    entryPoints: [
+      "cluster/host-agent",
+      "cluster/guardian-process",
+      "store/reference/server/main",
+    ].map((name) => fromRoot(`src/${name}.ts`)),
     outdir: fromRoot("dist/host/src"),
     outbase: fromRoot("src"),
     bundle: true,

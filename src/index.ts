@@ -25,10 +25,51 @@ export {
 } from "./config/suite.js";
 export { defineTest, type Test } from "./config/test.js";
 export type { Endpoint } from "./core/endpoint.js";
+export { type Duration, setting } from "./core/option.js";
 export type { RerunCommand, RunConfig } from "./core/test-spec.js";
 export type { KnownDefect } from "./core/traits.js";
 export { UsageError } from "./core/usage-error.js";
-export type { CustomOperation } from "./database/database-client.js";
+/** Generators of operations and their combinators, for workloads of your own. */
+export * as gen from "./core/workload/gen.js";
+export type { Op } from "./core/workload/generate-ops.js";
+export type { Generator } from "./core/workload/generator.js";
+export { workloads } from "./core/workload/presets.js";
+export type { Workload } from "./core/workload/workload.js";
+export type { Observer } from "./library/options.js";
+export {
+  type InspectedRun,
+  inspectRun,
+  type RunResult,
+  type RunTestOptions,
+  runTest,
+} from "./library/run.js";
+export type { Scores } from "./library/scores.js";
+export {
+  type RunSuiteOptions,
+  runSuite,
+  type SuiteResult,
+  type SuiteTestResult,
+} from "./library/suite.js";
+export {
+  type RunSweepOptions,
+  runSweep,
+  type SettingResult,
+  type Sweep,
+  type SweepResult,
+} from "./library/sweep.js";
+export type {
+  Baseline,
+  Defect,
+  KnownResult,
+  SuiteViolation,
+  TrialCount,
+  Trigger,
+} from "./result/diagnosis/defects.js";
+export type { Score } from "./result/diagnosis/scorecard.js";
+export type { StoryText } from "./result/diagnosis/story-text.js";
+export type { Violation } from "./result/diagnosis/violations.js";
+export { listRuns, type RunSummary } from "./result/directory/archive.js";
+export type { CustomOperation } from "./store/database/database-client.js";
 export {
   type AttachConfig,
   applySteps,
@@ -52,57 +93,16 @@ export {
   type TlsSettings,
   type TransactionAccess,
   type WatchOptions,
-} from "./database/definition.js";
-export { etcd } from "./database/known/etcd.js";
-export { galera } from "./database/known/galera.js";
-export { mongodb } from "./database/known/mongodb.js";
-export { mysql } from "./database/known/mysql.js";
-export { nats } from "./database/known/nats.js";
-export { patroni } from "./database/known/patroni.js";
-export { postgres } from "./database/known/postgres.js";
-export { rabbitmq } from "./database/known/rabbitmq.js";
-export { redis, valkey } from "./database/known/redis.js";
-export type { HttpRequest, HttpTemplate } from "./database/templates/http.js";
-export type { ReplyPattern } from "./database/templates/template.js";
-export type {
-  Baseline,
-  Defect,
-  KnownResult,
-  SuiteViolation,
-  TrialCount,
-  Trigger,
-} from "./diagnosis/defects.js";
-export type { Score } from "./diagnosis/scorecard.js";
-export type { StoryText } from "./diagnosis/story-text.js";
-export type { Violation } from "./diagnosis/violations.js";
-export { listRuns, type RunSummary } from "./directory/archive.js";
-export type { Observer } from "./library/options.js";
-export {
-  type InspectedRun,
-  inspectRun,
-  type RunResult,
-  type RunTestOptions,
-  runTest,
-} from "./library/run.js";
-export type { Scores } from "./library/scores.js";
-export {
-  type RunSuiteOptions,
-  runSuite,
-  type SuiteResult,
-  type SuiteTestResult,
-} from "./library/suite.js";
-export {
-  type RunSweepOptions,
-  runSweep,
-  type SettingResult,
-  type Sweep,
-  type SweepResult,
-} from "./library/sweep.js";
-export { type Duration, setting } from "./option.js";
-export { reference } from "./reference/reference.js";
-/** Generators of operations and their combinators, for workloads of your own. */
-export * as gen from "./workload/gen.js";
-export type { Op } from "./workload/generate-ops.js";
-export type { Generator } from "./workload/generator.js";
-export { workloads } from "./workload/presets.js";
-export type { Workload } from "./workload/workload.js";
+} from "./store/database/definition.js";
+export { etcd } from "./store/database/known/etcd.js";
+export { galera } from "./store/database/known/galera.js";
+export { mongodb } from "./store/database/known/mongodb.js";
+export { mysql } from "./store/database/known/mysql.js";
+export { nats } from "./store/database/known/nats.js";
+export { patroni } from "./store/database/known/patroni.js";
+export { postgres } from "./store/database/known/postgres.js";
+export { rabbitmq } from "./store/database/known/rabbitmq.js";
+export { redis, valkey } from "./store/database/known/redis.js";
+export type { HttpRequest, HttpTemplate } from "./store/database/templates/http.js";
+export type { ReplyPattern } from "./store/database/templates/template.js";
+export { reference } from "./store/reference/reference.js";

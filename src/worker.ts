@@ -11,14 +11,14 @@ import { isForeignCode } from "./core/foreign-code.js";
 import type { Attend } from "./core/hold.js";
 import type { PickTrial } from "./core/trial.js";
 import { isUsageError, readSuspicion, UsageError } from "./core/usage-error.js";
-import { runResolvedTest } from "./harness/run-test.js";
+import { runResolvedTest } from "./run/placement/run-test.js";
 import {
   type CallerFunctions,
   type JobOutcome,
   unpackTest,
   type WorkerFunctions,
   type WorkerJob,
-} from "./harness/worker.js";
+} from "./run/placement/worker.js";
 
 /** The guardian of all clusters, if this worker may run several. */
 let guardian: Guardian | undefined;

@@ -20,12 +20,12 @@ const DOCUMENTATION = [
 
 /** These files start no processes and write no files. The soak repeats them with new seeds. */
 const PURE_TESTS = [
-  "test/{checker,config,plan,workload}/**/*.test.ts",
+  "test/{checker,config,core/plan,core/workload}/**/*.test.ts",
   "test/checker/history/outcome.test.ts",
   "test/nemesis/schedule/**/*.test.ts",
   "test/nemesis/{timings,run-schedule,network/latency}.test.ts",
-  "test/reference/server/conformance.test.ts",
-  "test/reference/server/{protocol,quorum}/**/*.test.ts",
+  "test/store/reference/server/conformance.test.ts",
+  "test/store/reference/server/{protocol,quorum}/**/*.test.ts",
 ];
 
 /**
@@ -33,25 +33,25 @@ const PURE_TESTS = [
  * probability. `npm test` leaves them out unless it is given ROUNDS.
  */
 const LONG_FILES = [
-  "test/{audit,check}/*.test.ts",
+  "test/{audit,result/check}/*.test.ts",
   "test/checker/{isolation/repeats,model/scan}.test.ts",
   "test/cli/{bugs,campaign,check-jepsen,check-model,ci,container,inert-text}.test.ts",
   "test/cli/{options,outputs,saved-files,scorecard,summary,untrusted-run,uses,windows}.test.ts",
   "test/config/{any-text,compose}.test.ts",
-  "test/database/{client-errors,copies,http-client,program-pool,smoke-test,tls}.test.ts",
-  "test/diagnosis/{proofs,trial-count,workload-proofs}.test.ts",
-  "test/directory/{damaged-gzip,history-file,unwritable}.test.ts",
-  "test/gate/{draw-test,gate-model,load,page,strength}.test.ts",
+  "test/store/database/{client-errors,copies,http-client,program-pool,smoke-test,tls}.test.ts",
+  "test/result/diagnosis/{proofs,trial-count,workload-proofs}.test.ts",
+  "test/result/directory/{damaged-gzip,history-file,unwritable}.test.ts",
+  "test/search/gate/{draw-test,gate-model,load,page,strength}.test.ts",
   "test/library/{four-uses,user-code}.test.ts",
-  "test/maelstrom/client.test.ts",
+  "test/store/maelstrom/client.test.ts",
   "test/nemesis/{host/files,ineffective-faults,promotion}.test.ts",
-  "test/plan/{operations,trials,walk,walk-model}.test.ts",
-  "test/record/summary.test.ts",
-  "test/reference/simulated-run.test.ts",
-  "test/reference/server/{conformance,hunt/bugs,protocol/isolation}.test.ts",
-  "test/reference/server/protocol/{emptied-disk,quorum-change,quorum-parts,raft-invariants}.test.ts",
-  "test/report/recount.test.ts",
-  "test/rerun/{keep-walk,planted,rerun-model,reruns}.test.ts",
+  "test/core/plan/{operations,trials,walk,walk-model}.test.ts",
+  "test/search/record/summary.test.ts",
+  "test/store/reference/simulated-run.test.ts",
+  "test/store/reference/server/{conformance,hunt/bugs,protocol/isolation}.test.ts",
+  "test/store/reference/server/protocol/{emptied-disk,quorum-change,quorum-parts,raft-invariants}.test.ts",
+  "test/result/report/recount.test.ts",
+  "test/search/rerun/{keep-walk,planted,rerun-model,reruns}.test.ts",
   "test/run/{answers,healthy-service,blocked-keys,busy-machine,changed-nodes,client-exceptions}.test.ts",
   "test/run/{client-faults,expectations,fail-fast,final-reads,idle-partitions,idle-steps}.test.ts",
   "test/run/{inconclusive,last-requests,leases,measurements,old-keys,parking}.test.ts",
@@ -61,8 +61,8 @@ const LONG_FILES = [
   "test/run/{survival,takeovers,trial-evidence,trials,uncompared-rerun}.test.ts",
   "test/setup/{learn,learn-siblings}.test.ts",
   "test/stored/stored.test.ts",
-  "test/sweep/{figures,parts,policy,recommendation,sweep-model}.test.ts",
-  "test/workload/{transactions,workload}.test.ts",
+  "test/search/sweep/{figures,parts,policy,recommendation,sweep-model}.test.ts",
+  "test/core/workload/{transactions,workload}.test.ts",
 ];
 
 /**
@@ -223,7 +223,11 @@ const SOAK: TestUserConfig = {
     {
       test: {
         name: "soak",
-        include: ["test/soak/**/*.soak.ts", "test/reference/server/hunt/*.test.ts", ...PURE_TESTS],
+        include: [
+          "test/soak/**/*.soak.ts",
+          "test/store/reference/server/hunt/*.test.ts",
+          ...PURE_TESTS,
+        ],
         env: { ROUNDS: process.env["ROUNDS"] ?? "1", SOAK: "1" },
         fileParallelism: false,
         testTimeout: 3_600_000,

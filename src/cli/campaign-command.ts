@@ -9,7 +9,7 @@ import { findSuiteFile } from "../config/read-file.js";
 import { listsTests } from "../config/suite.js";
 import { KVTEST } from "../core/own-command.js";
 import { quoteArgument } from "../core/quote-argument.js";
-import { CAMPAIGN_TIME, type CampaignOptions, selectCampaign } from "../gate/campaign.js";
+import { CAMPAIGN_TIME, type CampaignOptions, selectCampaign } from "../search/gate/campaign.js";
 import { addResultOptions, mergeIfAsked } from "./ci-command.js";
 import { UsageError } from "./exit.js";
 import { addProjectDatabase, listGivenOptions } from "./given-options.js";

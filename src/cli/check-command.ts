@@ -4,14 +4,14 @@ import { setFlagsFromString } from "node:v8";
 import { Command } from "commander";
 import { CHECK_NAMES } from "../../checker/judge.js";
 import { MODEL_NAMES } from "../../checker/model/models.js";
-import { inputInWords } from "../check/check-input.js";
-import { type CheckFlags, MAP_OPTION, TIME_UNIT_OPTION } from "../check/check-options.js";
-import { type CheckedPath, checkPath } from "../check/check-path.js";
-import { CHECK_SETTINGS, CHECKABLE_NAMES } from "../check/check-subject.js";
 import { requireNoInput } from "../core/inputs.js";
-import { addFindings } from "../diagnosis/diagnosis-text.js";
-import { scoreVerdict } from "../diagnosis/scorecard.js";
-import type { Diagnosis } from "../diagnosis/violations.js";
+import { inputInWords } from "../result/check/check-input.js";
+import { type CheckFlags, MAP_OPTION, TIME_UNIT_OPTION } from "../result/check/check-options.js";
+import { type CheckedPath, checkPath } from "../result/check/check-path.js";
+import { CHECK_SETTINGS, CHECKABLE_NAMES } from "../result/check/check-subject.js";
+import { addFindings } from "../result/diagnosis/diagnosis-text.js";
+import { scoreVerdict } from "../result/diagnosis/scorecard.js";
+import type { Diagnosis } from "../result/diagnosis/violations.js";
 import { describeFailure, exitCodeOf, warn } from "./exit.js";
 import { filterHelp } from "./given-options.js";
 import { formatSummary } from "./result-text.js";
@@ -137,8 +137,8 @@ async function explain(
   }
 
   const [{ readMessages }, { diagnose }] = await Promise.all([
-    import("../directory/run-directory.js"),
-    import("../diagnosis/violations.js"),
+    import("../result/directory/run-directory.js"),
+    import("../result/diagnosis/violations.js"),
   ]);
   const diagnosis = diagnose({ ...checked, messages: config === null ? [] : readMessages(path) });
   return { ...diagnosis, verdict: addFindings(verdict, diagnosis.violations) };

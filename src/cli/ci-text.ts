@@ -1,10 +1,10 @@
 /** Formats what `kvtest ci` says about its tests together. */
 
 import { relative } from "node:path";
-import { listGaps } from "../diagnosis/outline.js";
-import { listSections } from "../diagnosis/sections.js";
-import { describeTest } from "../gate/describe-test.js";
-import type { TestOutcome, TestResult } from "../gate/test-result.js";
+import { listGaps } from "../result/diagnosis/outline.js";
+import { listSections } from "../result/diagnosis/sections.js";
+import { describeTest } from "../search/gate/describe-test.js";
+import type { TestOutcome, TestResult } from "../search/gate/test-result.js";
 import { formatResult, formatUntested } from "./result-text.js";
 import type { Style } from "./verdict-text.js";
 

@@ -4,6 +4,10 @@ import { createInterface } from "node:readline/promises";
 import { Command } from "commander";
 import { sumBy } from "es-toolkit";
 import { formatCount, formatNumber } from "../../checker/base/text.js";
+import { decimal, parseValue } from "../core/option.js";
+import { escapeInvisible } from "../result/diagnosis/format.js";
+import { isDirectory } from "../result/directory/files.js";
+import { updateIndex } from "../result/directory/update-index.js";
 import {
   DAY_MS,
   explainKept,
@@ -11,11 +15,7 @@ import {
   readStoredResults,
   removeResults,
   type StoredResult,
-} from "../cleanup/old-results.js";
-import { escapeInvisible } from "../diagnosis/format.js";
-import { isDirectory } from "../directory/files.js";
-import { updateIndex } from "../directory/update-index.js";
-import { decimal, parseValue } from "../option.js";
+} from "../search/cleanup/old-results.js";
 import { UsageError, warn } from "./exit.js";
 
 interface Flags {

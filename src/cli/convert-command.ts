@@ -7,11 +7,16 @@ import { pipeline } from "node:stream/promises";
 import { Command } from "commander";
 import { OUTPUT_FORMATS, type OutputFormat, writeHistory } from "../../checker/history/convert.js";
 import { FORMATS } from "../../checker/history/reader.js";
-import { describeOperations, refusal } from "../check/check-input.js";
-import { loadMap, MAP_OPTION, readTimeUnit, TIME_UNIT_OPTION } from "../check/check-options.js";
-import { writeOutput } from "../directory/create-run.js";
-import { RUN_FILES, recordRunAsInput } from "../directory/files.js";
-import { isRunDirectory, readHistoryFile } from "../directory/history-file.js";
+import { describeOperations, refusal } from "../result/check/check-input.js";
+import {
+  loadMap,
+  MAP_OPTION,
+  readTimeUnit,
+  TIME_UNIT_OPTION,
+} from "../result/check/check-options.js";
+import { writeOutput } from "../result/directory/create-run.js";
+import { RUN_FILES, recordRunAsInput } from "../result/directory/files.js";
+import { isRunDirectory, readHistoryFile } from "../result/directory/history-file.js";
 import { UsageError } from "./exit.js";
 import { hideStatus } from "./status.js";
 

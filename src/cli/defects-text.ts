@@ -1,9 +1,9 @@
 /** Formats the defects of a failure, in the same way for `run`, `ci`, `campaign` and `--like`. */
 
 import { join, relative, resolve } from "node:path";
-import type { ShownDefect } from "../diagnosis/defects.js";
-import { escapeInvisible } from "../diagnosis/format.js";
-import { RUN_FILES } from "../directory/files.js";
+import type { ShownDefect } from "../result/diagnosis/defects.js";
+import { escapeInvisible } from "../result/diagnosis/format.js";
+import { RUN_FILES } from "../result/directory/files.js";
 
 /** So many defects get their stories. Each further one gets a line. */
 const STORIES_MAX = 3;

@@ -2,14 +2,14 @@
 
 import { Command } from "commander";
 import { KVTEST } from "../core/own-command.js";
-import { SCENARIOS } from "../reference/shell/scenarios.js";
-import { runScenario } from "../shell/run-scenario.js";
+import { runScenario } from "../debug/shell/run-scenario.js";
 import {
   formatConclusion,
   formatScenarioPart,
   formatScenarioStep,
   formatScenarioTitle,
-} from "../shell/scenario-text.js";
+} from "../debug/shell/scenario-text.js";
+import { SCENARIOS } from "../store/reference/shell/scenarios.js";
 import { EXIT, UsageError } from "./exit.js";
 import { handleShutdown } from "./signals.js";
 

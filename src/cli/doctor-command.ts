@@ -13,15 +13,15 @@ import {
   requireDatabase,
 } from "../config/load.js";
 import { HOST_OPTIONS, TEST_OPTIONS, withOptions } from "../config/options.js";
-import { choosePrograms } from "../database/choose-programs.js";
-import { DATABASES } from "../database/known/catalogue.js";
-import { DefinitionError } from "../database/smoke-test/mistake.js";
-import { REFERENCE } from "../reference/reference.js";
 import { checkEnvironment, type EnvironmentCheck } from "../setup/doctor/check-environment.js";
 import { checkHosts } from "../setup/doctor/check-hosts.js";
 import { describeDatabase } from "../setup/doctor/describe-database.js";
 import { describeSmokeTest } from "../setup/doctor/try-database.js";
 import { tryStatus } from "../setup/doctor/try-status.js";
+import { choosePrograms } from "../store/database/choose-programs.js";
+import { DATABASES } from "../store/database/known/catalogue.js";
+import { DefinitionError } from "../store/database/smoke-test/mistake.js";
+import { REFERENCE } from "../store/reference/reference.js";
 import { EXIT, UsageError } from "./exit.js";
 import { addProjectDatabase, allowOnly, hideUnlessAll, listGivenOptions } from "./given-options.js";
 import { addOptions, readTestFlags } from "./test-options.js";

@@ -136,7 +136,7 @@ async function requireNoComposeFile(command: Command): Promise<readonly []> {
   if (["simulate", "mode"].some((name) => isGiven(command, name)) || command.name() === "doctor") {
     return [];
   }
-  const { findComposeFile } = await import("../database/compose/compose-file.js");
+  const { findComposeFile } = await import("../store/database/compose/compose-file.js");
   const file = findComposeFile(".");
   if (file === null) return [];
   throw new UsageError(`there is a ${file} here, but no kvtest.config.yaml:`, [

@@ -1,6 +1,6 @@
 /** Makes all that a command prints inert, so that no single message has to remember it. */
 
-import { makeInert } from "../diagnosis/inert-text.js";
+import { makeInert } from "../result/diagnosis/inert-text.js";
 
 /** What kvtest and its questions send to a terminal: colours, styles, and whether the cursor shows. */
 // oxlint-disable-next-line no-control-regex

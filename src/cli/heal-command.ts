@@ -13,7 +13,7 @@ import { heal } from "../../nemesis/index.js";
 import { openHosts } from "../cluster/open-hosts.js";
 import { HOST_OPTIONS } from "../config/options.js";
 import { requireHostNames } from "../config/placement.js";
-import { isDirectory } from "../directory/files.js";
+import { isDirectory } from "../result/directory/files.js";
 import { listJournals } from "../run/journals.js";
 import { EXIT, UsageError } from "./exit.js";
 import { addOptions } from "./test-options.js";

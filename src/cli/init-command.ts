@@ -17,18 +17,10 @@ import { SUITE_FILES } from "../config/read-file.js";
 import { requireResolved, resolveTest } from "../config/resolve-test.js";
 import { findStatedFailover } from "../core/database.js";
 import { KVTEST } from "../core/own-command.js";
+import { FAILOVER_LIMIT_MS } from "../core/plan/cast.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import { HIDDEN, hideInMessage } from "../core/secrets.js";
-import { listNestedComposeFiles } from "../database/compose/compose.js";
-import { findComposeFile } from "../database/compose/compose-file.js";
-import { type DatabaseDefinition, isLeaderFoundByWrites } from "../database/definition.js";
-import { DATABASES } from "../database/known/catalogue.js";
-import type { Quorum } from "../database/quorums.js";
-import { formatSetting } from "../database/smoke-test/mistake.js";
-import { findTemplates, type TemplateFields } from "../database/templates/protocols.js";
-import { listShellLimits } from "../database/templates/shell.js";
-import { describeRunError } from "../harness/worker.js";
-import { FAILOVER_LIMIT_MS } from "../plan/cast.js";
+import { describeRunError } from "../run/placement/worker.js";
 import { describeSmokeTest } from "../setup/doctor/try-database.js";
 import { tryStatus } from "../setup/doctor/try-status.js";
 import { type PastedTemplates, readCommands } from "../setup/init/commands.js";
@@ -77,6 +69,14 @@ import {
   WORKFLOW,
   writeProject,
 } from "../setup/init/write-project.js";
+import { listNestedComposeFiles } from "../store/database/compose/compose.js";
+import { findComposeFile } from "../store/database/compose/compose-file.js";
+import { type DatabaseDefinition, isLeaderFoundByWrites } from "../store/database/definition.js";
+import { DATABASES } from "../store/database/known/catalogue.js";
+import type { Quorum } from "../store/database/quorums.js";
+import { formatSetting } from "../store/database/smoke-test/mistake.js";
+import { findTemplates, type TemplateFields } from "../store/database/templates/protocols.js";
+import { listShellLimits } from "../store/database/templates/shell.js";
 import { EXIT, UsageError } from "./exit.js";
 import { allowOnly, collectValues, hideUnlessAll } from "./given-options.js";
 import { addOperatorOptions, askForOperators, selectWorking } from "./init-operators.js";

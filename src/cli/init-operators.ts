@@ -5,12 +5,12 @@ import type { Command } from "commander";
 import { loadDatabase } from "../config/load.js";
 import { KVTEST } from "../core/own-command.js";
 import { hideInMessage } from "../core/secrets.js";
-import type { DatabaseDefinition } from "../database/definition.js";
-import { escapeInvisible } from "../diagnosis/format.js";
-import { describeRunError } from "../harness/worker.js";
+import { escapeInvisible } from "../result/diagnosis/format.js";
+import { describeRunError } from "../run/placement/worker.js";
 import { addOperations, type Operation, type OperatorAnswers } from "../setup/init/operators.js";
 import { runAside } from "../setup/init/run-aside.js";
 import { type TriedOperation, tryOperation } from "../setup/init/try-operation.js";
+import type { DatabaseDefinition } from "../store/database/definition.js";
 import { UsageError } from "./exit.js";
 import { ProgressLine } from "./progress-line.js";
 

@@ -3,10 +3,10 @@
 import { realpathSync } from "node:fs";
 import { Command } from "commander";
 import { loadSuite, type Suite } from "../config/suite.js";
-import { formatKeepCommand, keepWalk } from "../rerun/keep-walk.js";
-import { readRerunLog } from "../rerun/log-file.js";
-import { chooseFailure, listFailures, readFoundRun } from "../rerun/rerun-defect.js";
-import { createTarget } from "../rerun/target.js";
+import { formatKeepCommand, keepWalk } from "../search/rerun/keep-walk.js";
+import { readRerunLog } from "../search/rerun/log-file.js";
+import { chooseFailure, listFailures, readFoundRun } from "../search/rerun/rerun-defect.js";
+import { createTarget } from "../search/rerun/target.js";
 import { UsageError } from "./exit.js";
 import { planRepetition, splitLike } from "./like.js";
 import { relativePath } from "./progress-text.js";

@@ -4,12 +4,12 @@ import { existsSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
 import { loadRecordedTest, readRecordedTest } from "../config/recorded.js";
 import { compareCommits } from "../core/commit.js";
+import type { GivenOptions } from "../core/option.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
-import { SIGNATURE_FORM } from "../diagnosis/signature.js";
-import { readCommit } from "../directory/checkout.js";
-import { RUN_FILES } from "../directory/files.js";
-import { readConfig } from "../directory/run-directory.js";
-import type { GivenOptions } from "../option.js";
+import { SIGNATURE_FORM } from "../result/diagnosis/signature.js";
+import { readCommit } from "../result/directory/checkout.js";
+import { RUN_FILES } from "../result/directory/files.js";
+import { readConfig } from "../result/directory/run-directory.js";
 import { UsageError, warn } from "./exit.js";
 
 /** `--like RUN/NAME` means the defect with this name in that run. Its folder may not exist yet. */

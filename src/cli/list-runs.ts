@@ -1,9 +1,9 @@
 /** `kvtest report --list`: prints all runs, and what each test has shown from commit to commit. */
 
 import { nameCommit } from "../core/commit.js";
-import { escapeInvisible, truncate } from "../diagnosis/format.js";
-import { listRuns, type RunSummary } from "../directory/archive.js";
-import { listResultFacts } from "../directory/result-facts.js";
+import { escapeInvisible, truncate } from "../result/diagnosis/format.js";
+import { listRuns, type RunSummary } from "../result/directory/archive.js";
+import { listResultFacts } from "../result/directory/result-facts.js";
 import {
   type CommitRow,
   FIGURES,
@@ -11,7 +11,7 @@ import {
   formatChange,
   formatSpread,
   listHistories,
-} from "../report/test-history.js";
+} from "../result/report/test-history.js";
 import { paint, readTerminalStyle, type Style } from "./verdict-text.js";
 
 export function printRuns(dir: string, isJson: boolean): void {

@@ -9,26 +9,26 @@ import { toKebabCase } from "../../checker/base/text.js";
 import { findDetails } from "../../checker/checks.js";
 import { NodeStartError } from "../cluster/node.js";
 import { requireResolved, resolveTest } from "../config/resolve-test.js";
+import { formatValue, type Given } from "../core/option.js";
 import { KVTEST } from "../core/own-command.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import type { ResolvedTest, TestSource } from "../core/resolved-test.js";
 import type { TestSpec } from "../core/test-spec.js";
-import { escapeInvisible } from "../diagnosis/format.js";
-import { RUN_FILES } from "../directory/files.js";
-import { updateIndex } from "../directory/update-index.js";
-import { runResolvedTest } from "../harness/run-test.js";
-import { describeMissed, findTargets, type Measurements } from "../maelstrom/challenges.js";
-import { type ClusterObserver, MaelstromCluster } from "../maelstrom/cluster.js";
+import { escapeInvisible } from "../result/diagnosis/format.js";
+import { RUN_FILES } from "../result/directory/files.js";
+import { updateIndex } from "../result/directory/update-index.js";
+import { runResolvedTest } from "../run/placement/run-test.js";
+import type { FinishedRun } from "../run/result.js";
+import { describeMissed, findTargets, type Measurements } from "../store/maelstrom/challenges.js";
+import { type ClusterObserver, MaelstromCluster } from "../store/maelstrom/cluster.js";
 import {
   createMaelstromDatabase,
   findNodeProgram,
   MAELSTROM_SETTINGS,
-} from "../maelstrom/create-database.js";
-import { formatProblem, type NodeProblem } from "../maelstrom/node-problem.js";
-import { MAELSTROM_OPTIONS, translateMaelstromOptions } from "../maelstrom/options.js";
-import { MAELSTROM_WORKLOADS } from "../maelstrom/workloads.js";
-import { formatValue, type Given } from "../option.js";
-import type { FinishedRun } from "../run/result.js";
+} from "../store/maelstrom/create-database.js";
+import { formatProblem, type NodeProblem } from "../store/maelstrom/node-problem.js";
+import { MAELSTROM_OPTIONS, translateMaelstromOptions } from "../store/maelstrom/options.js";
+import { MAELSTROM_WORKLOADS } from "../store/maelstrom/workloads.js";
 import { EXIT, exitCodeOf, UsageError } from "./exit.js";
 import { hideUnlessAll, listGivenOptions } from "./given-options.js";
 import { ProgressLine } from "./progress-line.js";

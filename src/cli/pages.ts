@@ -2,7 +2,7 @@
 
 import { join, relative } from "node:path";
 import { packageFile } from "../../nemesis/host/package-file.js";
-import { ADVICE, type NextStep } from "../diagnosis/advice.js";
+import { ADVICE, type NextStep } from "../result/diagnosis/advice.js";
 import { OUTSIDE } from "./inside-container.js";
 
 /** Returns the path of a file of this package. It is relative if the file is below `from`. */

@@ -1,13 +1,13 @@
 /** Runs the command line: help, errors and exit codes for all commands. */
 
 import { Command, CommanderError } from "commander";
-import { holdNamedFolders } from "../cleanup/used-folders.js";
 import { isForeignCode } from "../core/foreign-code.js";
 import { forgetInputs } from "../core/inputs.js";
 import { hideInMessage, hideValues } from "../core/secrets.js";
 import { readVersionOfKvtest } from "../core/version.js";
-import { escapeInvisible } from "../diagnosis/format.js";
-import type { NeedsLinux } from "../harness/requirements.js";
+import { escapeInvisible } from "../result/diagnosis/format.js";
+import type { NeedsLinux } from "../run/placement/requirements.js";
+import { holdNamedFolders } from "../search/cleanup/used-folders.js";
 import { COMMAND_GROUPS, COMMANDS, type CommandEntry } from "./commands.js";
 import { AlreadyDone, describeFailure, EXIT } from "./exit.js";
 import { guardRepeatedOptions } from "./given-options.js";

@@ -4,8 +4,8 @@ import { formatDuration } from "../../checker/base/text.js";
 import type { ScheduleEvent } from "../../nemesis/index.js";
 import type { WaitObserver } from "../core/log.js";
 import { completeObserver, type RunObserver } from "../core/observer.js";
-import { describeRecordedFault } from "../diagnosis/fault-text.js";
-import { escapeInvisible, truncate } from "../diagnosis/format.js";
+import { describeRecordedFault } from "../result/diagnosis/fault-text.js";
+import { escapeInvisible, truncate } from "../result/diagnosis/format.js";
 import type { Shutdown } from "./signals.js";
 import { showStatus } from "./status.js";
 

@@ -2,10 +2,10 @@
 
 import { relative, resolve } from "node:path";
 import { formatCount } from "../../checker/base/text.js";
-import { SHORT_CONFIRMATION_MS } from "../diagnosis/defects.js";
-import { abbreviateList } from "../diagnosis/outline.js";
-import type { RerunProgress } from "../rerun/rerun-defect.js";
-import type { SearchProgress } from "../search/policy.js";
+import { SHORT_CONFIRMATION_MS } from "../result/diagnosis/defects.js";
+import { abbreviateList } from "../result/diagnosis/outline.js";
+import type { SearchProgress } from "../search/pool/policy.js";
+import type { RerunProgress } from "../search/rerun/rerun-defect.js";
 
 /** So much is left of a line of progress after its time and its counts. */
 const MISSING_COLUMNS = 34;

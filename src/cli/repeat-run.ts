@@ -10,25 +10,25 @@ import { formatCount } from "../../checker/base/text.js";
 import { findSuiteFile } from "../config/read-file.js";
 import { readKnownDefects } from "../config/suite.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
-import { type Defect, RERUN_TIME_MS, SHORT_CONFIRMATION_MS } from "../diagnosis/defects.js";
-import { describeSubject, formatSubject } from "../diagnosis/describe.js";
-import { joinTitles } from "../diagnosis/outline.js";
-import type { Result } from "../diagnosis/result.js";
-import { RUN_FILES } from "../directory/files.js";
-import { readConfig } from "../directory/run-directory.js";
-import { findDefectInGate } from "../gate/rare-defect.js";
-import type { SuiteLine } from "../gate/suite-file.js";
+import { type Defect, RERUN_TIME_MS, SHORT_CONFIRMATION_MS } from "../result/diagnosis/defects.js";
+import { describeSubject, formatSubject } from "../result/diagnosis/describe.js";
+import { joinTitles } from "../result/diagnosis/outline.js";
+import type { Result } from "../result/diagnosis/result.js";
+import { RUN_FILES } from "../result/directory/files.js";
+import { readConfig } from "../result/directory/run-directory.js";
+import { requireResourcesOfAll } from "../run/placement/requirements.js";
+import { findDefectInGate } from "../search/gate/rare-defect.js";
+import type { SuiteLine } from "../search/gate/suite-file.js";
 import {
   decideOutcome,
   describeFailedAttempt,
   describeSingleAttempt,
-} from "../gate/test-result.js";
-import { requireResourcesOfAll } from "../harness/requirements.js";
-import { findSeedOfPart, readWantedPart, WHOLE } from "../record/parts.js";
-import { openResultsFile } from "../record/results-file.js";
-import { formatKeepCommand } from "../rerun/keep-walk.js";
-import { type EndedReruns, type RerunProgress, rerunDefect } from "../rerun/rerun-defect.js";
-import { readSearchFlags } from "../search/flags.js";
+} from "../search/gate/test-result.js";
+import { readSearchFlags } from "../search/pool/flags.js";
+import { findSeedOfPart, readWantedPart, WHOLE } from "../search/record/parts.js";
+import { openResultsFile } from "../search/record/results-file.js";
+import { formatKeepCommand } from "../search/rerun/keep-walk.js";
+import { type EndedReruns, type RerunProgress, rerunDefect } from "../search/rerun/rerun-defect.js";
 import { exitCodeOf, UsageError } from "./exit.js";
 import { openReport } from "./open-report.js";
 import { ProgressLine } from "./progress-line.js";

@@ -4,18 +4,18 @@ import { existsSync } from "node:fs";
 import { join } from "node:path";
 import { Command } from "commander";
 import { toKebabCase } from "../../checker/base/text.js";
-import { checkPath } from "../check/check-path.js";
+import { duration, integer, parseValue } from "../core/option.js";
 import { isUsageError } from "../core/usage-error.js";
-import { isDirectory, listRuns, RUN_FILES } from "../directory/archive.js";
+import { inspectRun } from "../library/run.js";
+import { writeReport } from "../library/write-report.js";
+import { checkPath } from "../result/check/check-path.js";
+import { isDirectory, listRuns, RUN_FILES } from "../result/directory/archive.js";
 import {
   listEntries,
   locateIndex,
   updateIndex,
   updateIndexAbove,
-} from "../directory/update-index.js";
-import { inspectRun } from "../library/run.js";
-import { writeReport } from "../library/write-report.js";
-import { duration, integer, parseValue } from "../option.js";
+} from "../result/directory/update-index.js";
 import { UsageError, warn } from "./exit.js";
 import { allowOnly, listGivenOptions } from "./given-options.js";
 import { printRuns } from "./list-runs.js";

@@ -4,14 +4,14 @@ import { relative } from "node:path";
 import { formatCount } from "../../checker/base/text.js";
 import { nameSituation } from "../../checker/run/situations.js";
 import { formatCommand } from "../core/own-command.js";
-import { SHORT_CONFIRMATION_MS } from "../diagnosis/defects.js";
-import { type DefectInGate, offerGate } from "../gate/rare-defect.js";
-import { locateStore } from "../harness/run-test.js";
-import { countPassesAgainstHalfFix, type Frequency } from "../record/fisher.js";
-import { ENOUGH_HITS } from "../rerun/baseline.js";
-import type { Obstacle } from "../rerun/confirm.js";
-import type { EndedReruns } from "../rerun/rerun-defect.js";
-import { hasSameCode, looksAlike } from "../rerun/reruns.js";
+import { SHORT_CONFIRMATION_MS } from "../result/diagnosis/defects.js";
+import { locateStore } from "../run/placement/run-test.js";
+import { type DefectInGate, offerGate } from "../search/gate/rare-defect.js";
+import { countPassesAgainstHalfFix, type Frequency } from "../search/record/fisher.js";
+import { ENOUGH_HITS } from "../search/rerun/baseline.js";
+import type { Obstacle } from "../search/rerun/confirm.js";
+import type { EndedReruns } from "../search/rerun/rerun-defect.js";
+import { hasSameCode, looksAlike } from "../search/rerun/reruns.js";
 import { formatRoughly } from "./progress-text.js";
 
 export interface RerunAdvice {

@@ -4,18 +4,23 @@ import { join, relative } from "node:path";
 import { formatList, wrap } from "../../checker/base/text.js";
 import type { Untested } from "../../checker/run/completion.js";
 import { type Validity } from "../../checker/verdict.js";
-import { describeDefects, describeKnown } from "../diagnosis/defects.js";
+import { describeDefects, describeKnown } from "../result/diagnosis/defects.js";
 import {
   explainFindings,
   formatBriefTable,
   formatTrialTable,
-} from "../diagnosis/diagnosis-text.js";
-import { escapeInvisible, truncate } from "../diagnosis/format.js";
-import { abbreviateUntested, type Diagnosed, listGaps } from "../diagnosis/outline.js";
-import { describeRun, type Result } from "../diagnosis/result.js";
-import { explainScore, type Scorecard } from "../diagnosis/scorecard.js";
-import { type Detail, isToldByStories, listSections, type Section } from "../diagnosis/sections.js";
-import { RUN_FILES, SWEEP_FILES } from "../directory/files.js";
+} from "../result/diagnosis/diagnosis-text.js";
+import { escapeInvisible, truncate } from "../result/diagnosis/format.js";
+import { abbreviateUntested, type Diagnosed, listGaps } from "../result/diagnosis/outline.js";
+import { describeRun, type Result } from "../result/diagnosis/result.js";
+import { explainScore, type Scorecard } from "../result/diagnosis/scorecard.js";
+import {
+  type Detail,
+  isToldByStories,
+  listSections,
+  type Section,
+} from "../result/diagnosis/sections.js";
+import { RUN_FILES, SWEEP_FILES } from "../result/directory/files.js";
 import { formatDefects, indent } from "./defects-text.js";
 import { describeNextStep } from "./pages.js";
 import { formatComparison } from "./sweep-text.js";

@@ -6,16 +6,16 @@ import { findSuiteFile } from "../config/read-file.js";
 import { recordInput, requireNoInput } from "../core/inputs.js";
 import { KVTEST } from "../core/own-command.js";
 import { quoteArgument } from "../core/quote-argument.js";
-import { createFolderOf, writeOutput } from "../directory/create-run.js";
-import { formatAnnotations, formatSummary } from "../gate/github.js";
-import { formatJunit } from "../gate/junit.js";
-import { type MergedParts, mergeParts } from "../gate/merge-parts.js";
-import { type FinishedSuite, renderSuite } from "../gate/page.js";
-import type { EndedSuite } from "../gate/run-suite.js";
-import type { SelectedSuite, SelectionOptions } from "../gate/select-tests.js";
-import { describeFailure, judgeSuite, type TestResult } from "../gate/test-result.js";
-import { describeRunError } from "../harness/worker.js";
 import { runSuite } from "../library/suite.js";
+import { createFolderOf, writeOutput } from "../result/directory/create-run.js";
+import { describeRunError } from "../run/placement/worker.js";
+import { formatAnnotations, formatSummary } from "../search/gate/github.js";
+import { formatJunit } from "../search/gate/junit.js";
+import { type MergedParts, mergeParts } from "../search/gate/merge-parts.js";
+import { type FinishedSuite, renderSuite } from "../search/gate/page.js";
+import type { EndedSuite } from "../search/gate/run-suite.js";
+import type { SelectedSuite, SelectionOptions } from "../search/gate/select-tests.js";
+import { describeFailure, judgeSuite, type TestResult } from "../search/gate/test-result.js";
 import {
   countOutcome,
   formatSuiteNotes,

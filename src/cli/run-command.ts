@@ -1,7 +1,6 @@
 /** `kvtest run`: runs one test. */
 
 import { Command, Option } from "commander";
-import { judgeWithoutLimits } from "../check/limits.js";
 import { NodeStartError } from "../cluster/node.js";
 import { requireDatabase } from "../config/load.js";
 import { DB_OPTION, TEST_OPTIONS, withOptions } from "../config/options.js";
@@ -10,11 +9,12 @@ import { formatCommand } from "../core/own-command.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import { HIDDEN } from "../core/secrets.js";
 import { chooseCommand, type TestSpec } from "../core/test-spec.js";
-import { describeSubject } from "../diagnosis/describe.js";
-import { describeRun } from "../diagnosis/result.js";
-import { readVerdict } from "../directory/run-directory.js";
-import { locateStore } from "../harness/run-test.js";
 import { type RunResult, runTest } from "../library/run.js";
+import { judgeWithoutLimits } from "../result/check/limits.js";
+import { describeSubject } from "../result/diagnosis/describe.js";
+import { describeRun } from "../result/diagnosis/result.js";
+import { readVerdict } from "../result/directory/run-directory.js";
+import { locateStore } from "../run/placement/run-test.js";
 import type { FinishedRun } from "../run/result.js";
 import { exitCodeOf, UsageError } from "./exit.js";
 import { addProjectDatabase, allowOnly } from "./given-options.js";

@@ -4,10 +4,10 @@ import { existsSync, readFileSync, writeFileSync } from "node:fs";
 import { homedir } from "node:os";
 import { join } from "node:path";
 import { createInterface, type Interface } from "node:readline";
-import { escapeInvisible } from "../diagnosis/format.js";
-import { listCommands, parseCommand } from "../shell/commands.js";
-import { completeLine } from "../shell/complete.js";
-import type { StoreSession } from "../shell/store-session.js";
+import { listCommands, parseCommand } from "../debug/shell/commands.js";
+import { completeLine } from "../debug/shell/complete.js";
+import type { StoreSession } from "../debug/shell/store-session.js";
+import { escapeInvisible } from "../result/diagnosis/format.js";
 import { UsageError } from "./exit.js";
 
 /** How many of the lines that the user typed are kept for the next shell. */

@@ -7,7 +7,7 @@
 
 import { Worker } from "node:worker_threads";
 import { packageFile } from "../../nemesis/host/package-file.js";
-import { makeInert } from "../diagnosis/inert-text.js";
+import { makeInert } from "../result/diagnosis/inert-text.js";
 import { SharedOutput } from "./shared-output.js";
 import type { Status } from "./status-thread.js";
 

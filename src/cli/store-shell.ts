@@ -7,17 +7,22 @@ import { NodeStartError } from "../cluster/node.js";
 import { requireDatabase } from "../config/load.js";
 import { withOptions } from "../config/options.js";
 import { restoreTest } from "../config/resolve-test.js";
+import type { GivenOptions } from "../core/option.js";
 import { KVTEST } from "../core/own-command.js";
 import { requireValue } from "../core/usage-error.js";
-import { requireResourcesOfAll } from "../harness/requirements.js";
-import type { GivenOptions } from "../option.js";
-import { joinCluster, listClusters, type SharedCluster, shareCluster } from "../shell/channel.js";
-import { ClusterGone, describeCluster, HeldRun } from "../shell/held-run.js";
-import { type PlainTest, resolvePlainTest } from "../shell/plain-test.js";
-import { planReplay, type Replay } from "../shell/replay.js";
-import { ReplayedCluster } from "../shell/replayed-cluster.js";
-import { openShellFolder } from "../shell/shell-folder.js";
-import { type SessionOptions, StoreSession } from "../shell/store-session.js";
+import {
+  joinCluster,
+  listClusters,
+  type SharedCluster,
+  shareCluster,
+} from "../debug/shell/channel.js";
+import { ClusterGone, describeCluster, HeldRun } from "../debug/shell/held-run.js";
+import { type PlainTest, resolvePlainTest } from "../debug/shell/plain-test.js";
+import { planReplay, type Replay } from "../debug/shell/replay.js";
+import { ReplayedCluster } from "../debug/shell/replayed-cluster.js";
+import { openShellFolder } from "../debug/shell/shell-folder.js";
+import { type SessionOptions, StoreSession } from "../debug/shell/store-session.js";
+import { requireResourcesOfAll } from "../run/placement/requirements.js";
 import { EXIT, UsageError, warn } from "./exit.js";
 import { planRepetition, splitLike } from "./like.js";
 import { print, runPrompt } from "./shell-prompt.js";

@@ -13,11 +13,11 @@ import { formatSetting, SWEPT_OPTIONS } from "../config/axes.js";
 import { completeObserver } from "../core/observer.js";
 import { KVTEST } from "../core/own-command.js";
 import { quoteArgument } from "../core/quote-argument.js";
-import { escapeInvisible } from "../diagnosis/format.js";
-import { createDirectory, formatRunId } from "../directory/create-run.js";
-import { SWEEP_FILES } from "../directory/files.js";
 import { runSweep } from "../library/sweep.js";
-import { WALKING_TIME } from "../search/flags.js";
+import { escapeInvisible } from "../result/diagnosis/format.js";
+import { createDirectory, formatRunId } from "../result/directory/create-run.js";
+import { SWEEP_FILES } from "../result/directory/files.js";
+import { WALKING_TIME } from "../search/pool/flags.js";
 import {
   KEYS,
   MEASURING_TIME,
@@ -26,10 +26,10 @@ import {
   RUNS,
   type SweepFlags,
   WORKLOAD,
-} from "../sweep/plan.js";
-import { describeRecommendation, type SweepReport } from "../sweep/report.js";
-import { tabulateSweep } from "../sweep/table.js";
-import type { WrittenSweep } from "../sweep/write-sweep.js";
+} from "../search/sweep/plan.js";
+import { describeRecommendation, type SweepReport } from "../search/sweep/report.js";
+import { tabulateSweep } from "../search/sweep/table.js";
+import type { WrittenSweep } from "../search/sweep/write-sweep.js";
 import { EXIT, exitCodeOf, warn } from "./exit.js";
 import { addProjectDatabase, allowOnly } from "./given-options.js";
 import { ProgressLine } from "./progress-line.js";
@@ -160,8 +160,8 @@ async function sweep(flags: Flags, args: readonly string[]): Promise<number> {
 
 /** Prints the results of all parts as those of one sweep, and writes its page. Returns the exit code. */
 async function merge(paths: readonly string[], flags: Flags): Promise<number> {
-  const { mergeSweep } = await import("../sweep/parts.js");
-  const { writeSweep } = await import("../sweep/write-sweep.js");
+  const { mergeSweep } = await import("../search/sweep/parts.js");
+  const { writeSweep } = await import("../search/sweep/write-sweep.js");
   const { out, json } = flags;
   const report = mergeSweep(paths);
 

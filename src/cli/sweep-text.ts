@@ -1,7 +1,7 @@
 /** Formats the table of a sweep for the terminal. */
 
 import { formatTable, wrap } from "../../checker/base/text.js";
-import type { SweepTable } from "../diagnosis/result.js";
+import type { SweepTable } from "../result/diagnosis/result.js";
 
 type Column = SweepTable["columns"][number];
 

@@ -15,13 +15,13 @@ import {
   TEST_OPTIONS,
   WORKLOAD_PREFIX,
 } from "../config/options.js";
+import { type GivenOptions, type Options, readMeta } from "../core/option.js";
+import { findKinds } from "../core/plan/drawn-faults.js";
 import type { TestSource } from "../core/resolved-test.js";
-import { type GivenOptions, type Options, readMeta } from "../option.js";
-import { findKinds } from "../plan/drawn-faults.js";
-import { findMode, MODE_NAMES, MODES } from "../reference/modes/modes.js";
-import { PLANTED_BUGS, type PlantedBug } from "../reference/server/protocol/planted-bugs.js";
-import { findModes, SHARED_SETTINGS } from "../reference/settings.js";
-import { WORKLOADS } from "../workload/presets.js";
+import { WORKLOADS } from "../core/workload/presets.js";
+import { findMode, MODE_NAMES, MODES } from "../store/reference/modes/modes.js";
+import { PLANTED_BUGS, type PlantedBug } from "../store/reference/server/protocol/planted-bugs.js";
+import { findModes, SHARED_SETTINGS } from "../store/reference/settings.js";
 import { UsageError, warn } from "./exit.js";
 import { collectValues, filterHelp, joinValues } from "./given-options.js";
 import { OUTSIDE } from "./inside-container.js";

@@ -8,10 +8,10 @@ import { HAS_PRIVATE_NETWORK, startInPrivateNetwork } from "../cluster/private-n
 import { requireResolved } from "../config/resolve-test.js";
 import type { PreparedPrograms } from "../core/database.js";
 import type { TestSource } from "../core/resolved-test.js";
-import type { ChosenDatabase } from "../database/configure.js";
-import type { DefinedDatabase } from "../database/create-database.js";
-import { chooseNetwork, requireResources } from "../harness/requirements.js";
+import { chooseNetwork, requireResources } from "../run/placement/requirements.js";
 import { type TriedCluster, tryDatabase } from "../setup/doctor/try-database.js";
+import type { ChosenDatabase } from "../store/database/configure.js";
+import type { DefinedDatabase } from "../store/database/create-database.js";
 import { AlreadyDone, UsageError } from "./exit.js";
 import { ProgressLine } from "./progress-line.js";
 import { handleShutdown } from "./signals.js";

@@ -10,8 +10,8 @@ import { listOrderLines, listSteps } from "../../checker/counterexample/steps.js
 import type { RunVerdict } from "../../checker/judge.js";
 import type { Counterexample } from "../../checker/linearizability/details.js";
 import type { CheckResult, Validity } from "../../checker/verdict.js";
-import { escapeInvisible } from "../diagnosis/format.js";
-import { explainPattern } from "../diagnosis/patterns.js";
+import { escapeInvisible } from "../result/diagnosis/format.js";
+import { explainPattern } from "../result/diagnosis/patterns.js";
 
 const COLOUR = { valid: "green", unknown: "yellow", invalid: "red" } as const;
 

@@ -160,7 +160,7 @@ export function openLocalHost(
   return {
     replica: {
       command: process.execPath,
-      program: packageFile("dist/src/reference/server/main.js"),
+      program: packageFile("dist/src/store/reference/server/main.js"),
     },
     dir,
     async openNode(name, logFile) {

@@ -1,11 +1,17 @@
 /** Parses options with several values each and combines them into settings. Pure. */
 
 import { toKebabCase } from "../../checker/base/text.js";
+import {
+  formatValue,
+  type Given,
+  type GivenOptions,
+  type Options,
+  readMeta,
+} from "../core/option.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import type { TestSource } from "../core/resolved-test.js";
-import { formatValue, type Given, type GivenOptions, type Options, readMeta } from "../option.js";
-import { REFERENCE } from "../reference/reference.js";
-import { findStoreSetting } from "../reference/settings.js";
+import { REFERENCE } from "../store/reference/reference.js";
+import { findStoreSetting } from "../store/reference/settings.js";
 import { FAULT_SETTINGS } from "./faults.js";
 import { requireDatabase } from "./load.js";
 import { DB_OPTION, formatOptions, normalizeOptions, TEST_OPTIONS } from "./options.js";

@@ -10,9 +10,6 @@ import { DRAWN_KINDS, drawFaults } from "../../nemesis/schedule/draw-faults.js";
 import type { FaultParams } from "../../nemesis/schedule/fault-params.js";
 import { NODES_MIN, type PartitionPattern } from "../../nemesis/schedule/grudge.js";
 import { numberOfClient } from "../../nemesis/system.js";
-import type { ResolvedTest } from "../core/resolved-test.js";
-import type { NemesisConfig, TestSpec } from "../core/test-spec.js";
-import { listFaults, type Plan, type Trial } from "../core/trial.js";
 import {
   formatValue,
   type GivenOptions,
@@ -22,12 +19,15 @@ import {
   readSettings,
   someOf,
   spell,
-} from "../option.js";
-import type { PlanInput } from "../plan/cast.js";
-import { describeDraws, findKinds, listUsualPatterns } from "../plan/drawn-faults.js";
-import { createSearchPlan } from "../plan/shares.js";
-import { createStandardPlan, RANDOM_TRIALS } from "../plan/standard-plan.js";
-import { createWrittenPlan, wrapSchedule } from "../plan/written-plan.js";
+} from "../core/option.js";
+import type { PlanInput } from "../core/plan/cast.js";
+import { describeDraws, findKinds, listUsualPatterns } from "../core/plan/drawn-faults.js";
+import { createSearchPlan } from "../core/plan/shares.js";
+import { createStandardPlan, RANDOM_TRIALS } from "../core/plan/standard-plan.js";
+import { createWrittenPlan, wrapSchedule } from "../core/plan/written-plan.js";
+import type { ResolvedTest } from "../core/resolved-test.js";
+import type { NemesisConfig, TestSpec } from "../core/test-spec.js";
+import { listFaults, type Plan, type Trial } from "../core/trial.js";
 import { FAULT_SETTINGS } from "./faults.js";
 import { formatOptions, NEMESIS_OPTIONS, PLAN_OPTIONS, splitSettings } from "./options.js";
 

@@ -6,9 +6,9 @@ import type { CheckName } from "../../checker/judge.js";
 import { checkerForWorkload } from "../../checker/workload/workload.js";
 import type { ConfiguredDatabase, DatabaseSupport, Promised } from "../core/database.js";
 import { readExpected } from "../core/expectation.js";
+import { nameOption, spell } from "../core/option.js";
 import type { TestSpec, WorkloadInfo } from "../core/test-spec.js";
-import { nameOption, spell } from "../option.js";
-import type { Workload } from "../workload/workload.js";
+import type { Workload } from "../core/workload/workload.js";
 
 type ChosenChecks = Pick<
   TestSpec,

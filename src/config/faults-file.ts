@@ -9,18 +9,18 @@ import { DRAWN_KINDS } from "../../nemesis/schedule/draw-faults.js";
 import { readSchedule } from "../../nemesis/schedule/read-schedule.js";
 import { listCleanLines } from "../../nemesis/schedule/statement-values.js";
 import { readInput } from "../core/inputs.js";
+import { nameOption, spell } from "../core/option.js";
+import type { PlanInput } from "../core/plan/cast.js";
+import { repeatWalk } from "../core/plan/repeat-walk.js";
+import { buildWalk } from "../core/plan/walk.js";
+import { parseWalk } from "../core/plan/walk-text.js";
+import { createNumbering, wrapSchedule } from "../core/plan/written-plan.js";
 import type { ParseResult } from "../core/test-spec.js";
 import type { Trial } from "../core/trial.js";
-import { parseTrials } from "../directory/config-file.js";
-import { isDirectory } from "../directory/files.js";
-import { readTrials } from "../directory/run-directory.js";
-import { nameOption, spell } from "../option.js";
-import type { PlanInput } from "../plan/cast.js";
-import { repeatWalk } from "../plan/repeat-walk.js";
-import { buildWalk } from "../plan/walk.js";
-import { parseWalk } from "../plan/walk-text.js";
-import { createNumbering, wrapSchedule } from "../plan/written-plan.js";
-import { upgradeWalk } from "../upgrade/walk.js";
+import { parseTrials } from "../result/directory/config-file.js";
+import { isDirectory } from "../result/directory/files.js";
+import { readTrials } from "../result/directory/run-directory.js";
+import { upgradeWalk } from "../result/upgrade/walk.js";
 
 /** Whether the value of `--faults` is the schedule itself, such as "at 2s kill leader for 1s". */
 const isStatement = (faults: string): boolean =>

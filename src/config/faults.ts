@@ -14,7 +14,7 @@ import {
   readSettings,
   someOf,
   timeRange,
-} from "../option.js";
+} from "../core/option.js";
 
 /** The limits of a setting are those of the fault's own field. */
 function findLimits(param: string): Bounds {

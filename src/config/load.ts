@@ -6,15 +6,6 @@ import { omit } from "es-toolkit";
 import * as z from "zod";
 import { formatList, invalidValue } from "../../checker/base/text.js";
 import type { Database } from "../core/database.js";
-import type { TestSource } from "../core/resolved-test.js";
-import type { ParseResult } from "../core/test-spec.js";
-import { requireValue } from "../core/usage-error.js";
-import type { DefinitionSource } from "../database/configure.js";
-import { createDatabase } from "../database/create-database.js";
-import type { DatabasePreset } from "../database/definition.js";
-import { parseDefinition } from "../database/definition-schema.js";
-import { DATABASES } from "../database/known/catalogue.js";
-import { createMaelstromDatabase, findNodeProgram } from "../maelstrom/create-database.js";
 import {
   createPreset,
   describeByPath,
@@ -22,8 +13,17 @@ import {
   type Given,
   nameOption,
   spell,
-} from "../option.js";
-import { createReference, REFERENCE } from "../reference/reference.js";
+} from "../core/option.js";
+import type { TestSource } from "../core/resolved-test.js";
+import type { ParseResult } from "../core/test-spec.js";
+import { requireValue } from "../core/usage-error.js";
+import type { DefinitionSource } from "../store/database/configure.js";
+import { createDatabase } from "../store/database/create-database.js";
+import type { DatabasePreset } from "../store/database/definition.js";
+import { parseDefinition } from "../store/database/definition-schema.js";
+import { DATABASES } from "../store/database/known/catalogue.js";
+import { createMaelstromDatabase, findNodeProgram } from "../store/maelstrom/create-database.js";
+import { createReference, REFERENCE } from "../store/reference/reference.js";
 import { NEMESIS_OPTIONS, normalizeOptions, splitSettings, withOptions } from "./options.js";
 import { findSuiteFile, locateIn, readConfigFile } from "./read-file.js";
 import { isTest, splitTest, type Test } from "./test.js";

@@ -2,9 +2,9 @@
 
 import * as z from "zod";
 import { launchTemplate } from "../cluster/launch.js";
-import { databaseDefinition } from "../database/definition-schema.js";
-import { DATABASES } from "../database/known/catalogue.js";
-import { findOption } from "../option.js";
+import { findOption } from "../core/option.js";
+import { databaseDefinition } from "../store/database/definition-schema.js";
+import { DATABASES } from "../store/database/known/catalogue.js";
 import { TEST_OPTIONS } from "./options.js";
 import { isTest } from "./test.js";
 

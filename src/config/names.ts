@@ -1,11 +1,11 @@
 /** The names that a test may use, as types, so that a misspelt one does not compile. */
 
 import type { DrawnKind } from "../../nemesis/schedule/draw-faults.js";
-import type { KnownDatabases } from "../database/known/catalogue.js";
-import type { MaelstromWorkloadName } from "../maelstrom/workloads.js";
-import type { Inputs, Options } from "../option.js";
-import type { ReferenceSettings } from "../reference/settings.js";
-import type { workloads } from "../workload/presets.js";
+import type { Inputs, Options } from "../core/option.js";
+import type { workloads } from "../core/workload/presets.js";
+import type { KnownDatabases } from "../store/database/known/catalogue.js";
+import type { MaelstromWorkloadName } from "../store/maelstrom/workloads.js";
+import type { ReferenceSettings } from "../store/reference/settings.js";
 import type { FaultSettings } from "./faults.js";
 
 type Kebab<Name> = Name extends `${infer First}${infer Rest}`

@@ -7,8 +7,6 @@ import type { ConsistencyName } from "../../checker/consistency/models.js";
 import type { LevelName } from "../../checker/isolation/levels.js";
 import type { CheckName } from "../../checker/judge.js";
 import { NODE_NAME } from "../../nemesis/system.js";
-import type { TestSource } from "../core/resolved-test.js";
-import { NAMED_NODES_MAX, NODES_MAX, nameNodes } from "../core/test-spec.js";
 import {
   choice,
   type DescribeField,
@@ -29,8 +27,10 @@ import {
   orWord,
   SWITCH,
   text,
-} from "../option.js";
-import { REFERENCE_OPTIONS } from "../reference/settings.js";
+} from "../core/option.js";
+import type { TestSource } from "../core/resolved-test.js";
+import { NAMED_NODES_MAX, NODES_MAX, nameNodes } from "../core/test-spec.js";
+import { REFERENCE_OPTIONS } from "../store/reference/settings.js";
 import { isFaultSetting } from "./faults.js";
 
 type Limit = `${string}${"<" | ">" | "="}${string}` | `converges within ${string}`;

@@ -4,8 +4,6 @@
 
 import { invalidValue, toKebabCase } from "../../checker/base/text.js";
 import type { Database, Placement } from "../core/database.js";
-import { nameNodes } from "../core/test-spec.js";
-import { UsageError } from "../core/usage-error.js";
 import {
   formatValue,
   type Given,
@@ -14,9 +12,11 @@ import {
   readOptions,
   spell,
   type Values,
-} from "../option.js";
-import { REFERENCE } from "../reference/reference.js";
-import { REFERENCE_OPTIONS } from "../reference/settings.js";
+} from "../core/option.js";
+import { nameNodes } from "../core/test-spec.js";
+import { UsageError } from "../core/usage-error.js";
+import { REFERENCE } from "../store/reference/reference.js";
+import { REFERENCE_OPTIONS } from "../store/reference/settings.js";
 import { CLUSTER_OPTIONS, HOST_OPTIONS, PLACEMENT_OPTIONS, splitSettings } from "./options.js";
 
 const HOST_NAME = /^[\w][\w.:@%-]*$/;

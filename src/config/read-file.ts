@@ -7,9 +7,9 @@ import { isTooDeep, TOO_DEEP } from "../../checker/base/nesting.js";
 import { errorMessage } from "../../checker/base/text.js";
 import { parseYaml } from "../../nemesis/schedule/parse-yaml.js";
 import { readInput } from "../core/inputs.js";
+import { describeByPath } from "../core/option.js";
 import { hideSecrets } from "../core/secrets.js";
 import { importUserModule } from "../core/user-module.js";
-import { describeByPath } from "../option.js";
 import { findMisplaced } from "./misplaced-fields.js";
 
 /** The names that the file of a suite can have, in the order of precedence. */

@@ -4,13 +4,13 @@
  */
 
 import { resolve } from "node:path";
+import { formatValue, type GivenOptions, spell } from "../core/option.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import type { ResolvedTest, TestSource } from "../core/resolved-test.js";
 import { HIDDEN } from "../core/secrets.js";
 import type { ParseResult, RunConfig, SuiteTestReference, TestSpec } from "../core/test-spec.js";
-import { PLAIN_VALUE } from "../database/configure.js";
-import { readConfig, readTrials } from "../directory/run-directory.js";
-import { formatValue, type GivenOptions, spell } from "../option.js";
+import { readConfig, readTrials } from "../result/directory/run-directory.js";
+import { PLAIN_VALUE } from "../store/database/configure.js";
 import { isBuiltIn, loadDatabase, refuse } from "./load.js";
 import { withOptions } from "./options.js";
 import { hasOwnCode, restoreTest } from "./resolve-test.js";

@@ -8,10 +8,6 @@ import { formatList, invalidValue } from "../../checker/base/text.js";
 import { CHECK_NAMES } from "../../checker/judge.js";
 import type { ConfiguredDatabase, DatabaseSupport, Placement } from "../core/database.js";
 import { needsLoad } from "../core/expectation.js";
-import type { ResolvedTest, TestSource } from "../core/resolved-test.js";
-import { isRegister, type ParseResult, type TestSpec } from "../core/test-spec.js";
-import { estimateDuration, type Trial } from "../core/trial.js";
-import { requireValue } from "../core/usage-error.js";
 import {
   choice,
   type Given,
@@ -20,13 +16,17 @@ import {
   readOptions,
   readSettings,
   spell,
-} from "../option.js";
-import type { PlanInput } from "../plan/cast.js";
-import { namesSearch } from "../plan/shares.js";
-import { createStandardPlan } from "../plan/standard-plan.js";
-import { limitTime } from "../plan/written-plan.js";
-import { WORKLOADS } from "../workload/presets.js";
-import { listMethods, type Workload } from "../workload/workload.js";
+} from "../core/option.js";
+import type { PlanInput } from "../core/plan/cast.js";
+import { namesSearch } from "../core/plan/shares.js";
+import { createStandardPlan } from "../core/plan/standard-plan.js";
+import { limitTime } from "../core/plan/written-plan.js";
+import type { ResolvedTest, TestSource } from "../core/resolved-test.js";
+import { isRegister, type ParseResult, type TestSpec } from "../core/test-spec.js";
+import { estimateDuration, type Trial } from "../core/trial.js";
+import { requireValue } from "../core/usage-error.js";
+import { WORKLOADS } from "../core/workload/presets.js";
+import { listMethods, type Workload } from "../core/workload/workload.js";
 import { findPlanProblems, listFaultNames, type NamedTrials, readNemesis } from "./choose-plan.js";
 import { chooseExpectedChecks } from "./expected-checks.js";
 import { readWrittenTrials } from "./faults-file.js";

@@ -7,6 +7,7 @@ import { omit } from "es-toolkit";
 import * as z from "zod";
 import { parseExpectation } from "../core/expectation.js";
 import { explainUnknownField, type Parsed } from "../core/fields.js";
+import type { DescribeField, Given, GivenOptions } from "../core/option.js";
 import { KVTEST } from "../core/own-command.js";
 import { quoteArgument } from "../core/quote-argument.js";
 import type { Origin, ResolvedTest, TestSource } from "../core/resolved-test.js";
@@ -19,9 +20,8 @@ import {
   isCrash,
   isSignature,
   LOST_WRITES,
-} from "../diagnosis/signature.js";
-import type { DescribeField, Given, GivenOptions } from "../option.js";
-import { REFERENCE } from "../reference/reference.js";
+} from "../result/diagnosis/signature.js";
+import { REFERENCE } from "../store/reference/reference.js";
 import { findLoadOptions } from "./further-tests.js";
 import { addParts, isSingleTest, loadDatabase } from "./load.js";
 import { type Expect, mergeOptions, PLAN_OPTIONS, withOptions } from "./options.js";

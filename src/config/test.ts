@@ -8,11 +8,11 @@ import { toKebabCase } from "../../checker/base/text.js";
 import type { Checker } from "../../checker/judge.js";
 import type { DrawnKind } from "../../nemesis/schedule/draw-faults.js";
 import { NODE_NAME } from "../../nemesis/system.js";
+import { type DescribeField, describeByPath, findPresetCall, formatValue } from "../core/option.js";
 import type { TestSource } from "../core/resolved-test.js";
-import type { DatabaseDefinition } from "../database/definition.js";
-import { type DescribeField, describeByPath, findPresetCall, formatValue } from "../option.js";
-import type { ReferenceStore } from "../reference/reference.js";
-import type { Workload } from "../workload/workload.js";
+import type { Workload } from "../core/workload/workload.js";
+import type { DatabaseDefinition } from "../store/database/definition.js";
+import type { ReferenceStore } from "../store/reference/reference.js";
 import type { FaultSource } from "./faults.js";
 import type {
   CheckedName,

@@ -2,7 +2,7 @@
 
 import type { Json } from "../../checker/history/event.js";
 import type { ExcuseReason } from "../../checker/run/excuses.js";
-import type { Invocation } from "../workload/generator.js";
+import type { Invocation } from "./workload/generator.js";
 
 /** The outcome of an operation. It becomes the completion event in the history. */
 export interface Completion {

@@ -9,8 +9,6 @@ import type { DataCoverage, Failover, NodeExit, Service } from "../../checker/ru
 import type { AbsentNodes } from "../../nemesis/absent-nodes.js";
 import { FAULT_KINDS } from "../../nemesis/fault.js";
 import type { FaultSupport, Target, UndoJournal } from "../../nemesis/index.js";
-import type { Given } from "../option.js";
-import type { TxnMapping, Workload } from "../workload/workload.js";
 import type { Client, Completion, Exchange } from "./client.js";
 import type { Parsed } from "./fields.js";
 import type { Guarantees } from "./guarantees.js";
@@ -18,9 +16,11 @@ import type { HoldReply, HoldRequest } from "./hold.js";
 import type { Log } from "./log.js";
 import type { NetworkKind } from "./network.js";
 import type { Measurements, RunObserver } from "./observer.js";
+import type { Given } from "./option.js";
 import type { TestCluster } from "./test-cluster.js";
 import type { DatabaseInfo, TestSpec } from "./test-spec.js";
 import type { FaultNeeds, Trial } from "./trial.js";
+import type { TxnMapping, Workload } from "./workload/workload.js";
 
 /**
  * A database that kvtest can test, before its settings are applied. Presets such as `etcd()` and

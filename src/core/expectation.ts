@@ -8,7 +8,7 @@ import { levelNamed } from "../../checker/isolation/levels.js";
 import { CHECK_NAMES, type CheckName } from "../../checker/judge.js";
 import type { OperationKind } from "../../checker/run/performance-details.js";
 import { FAULT_KINDS } from "../../nemesis/fault-kinds.js";
-import { spell } from "../option.js";
+import { spell } from "./option.js";
 
 const COMPARISONS = ["<=", ">=", "<", ">", "="] as const;
 

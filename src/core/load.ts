@@ -1,14 +1,14 @@
 /** The generator that the clients of a run follow during its trials. */
 
 import { uniformIndex } from "../../checker/base/random.js";
-import { generateOps } from "../workload/generate-ops.js";
-import type { Generator } from "../workload/generator.js";
-import { replaceOps } from "../workload/replace.js";
-import { emptyGenerator } from "../workload/step.js";
-import type { Workload, WorkloadParameters } from "../workload/workload.js";
 import type { DatabaseSupport } from "./database.js";
 import { isRegister, type TestSpec } from "./test-spec.js";
 import { UsageError } from "./usage-error.js";
+import { generateOps } from "./workload/generate-ops.js";
+import type { Generator } from "./workload/generator.js";
+import { replaceOps } from "./workload/replace.js";
+import { emptyGenerator } from "./workload/step.js";
+import type { Workload, WorkloadParameters } from "./workload/workload.js";
 
 export function createLoad(
   {

@@ -5,11 +5,11 @@
  */
 
 import type { Checker } from "../../checker/judge.js";
-import type { GivenOptions } from "../option.js";
-import type { Workload } from "../workload/workload.js";
 import type { ConfiguredDatabase, Database } from "./database.js";
+import type { GivenOptions } from "./option.js";
 import type { TestSpec } from "./test-spec.js";
 import type { Trial } from "./trial.js";
+import type { Workload } from "./workload/workload.js";
 
 /** What a run executes. `config.json` has only `test`, because a run directory never loads code. */
 export interface ResolvedTest {

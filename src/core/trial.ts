@@ -20,8 +20,8 @@ import { isPowerFailure } from "../../nemesis/faults/damage.js";
 import { oneOf } from "../../nemesis/schedule/fault-params.js";
 import { describeFault } from "../../nemesis/schedule/validate-schedule.js";
 import { CLIENTS } from "../../nemesis/system.js";
-import { ACCESSES, REQUEST_KINDS } from "../workload/generator.js";
 import { describeWalk } from "./walk.js";
+import { ACCESSES, REQUEST_KINDS } from "./workload/generator.js";
 
 export const DAY_MS = 86_400_000;
 const NUMBER = "a positive number";

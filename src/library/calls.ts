@@ -1,7 +1,7 @@
 /** What all calls of the library that start clusters have in common. */
 
 import type { RunObserver } from "../core/observer.js";
-import { speakToProgram } from "../option.js";
+import { speakToProgram } from "../core/option.js";
 import { type CallOptions, collectWarnings } from "./options.js";
 
 /** A call that has not ended. */

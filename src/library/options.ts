@@ -4,11 +4,11 @@ import { invalidValue } from "../../checker/base/text.js";
 import { FAULT_SETTINGS } from "../config/faults.js";
 import { TEST_OPTIONS, WORKLOAD_PREFIX } from "../config/options.js";
 import { completeObserver, type ProgressObserver, type RunObserver } from "../core/observer.js";
+import { findOption, findPresetCall, type Option, type Options, readMeta } from "../core/option.js";
 import { UsageError } from "../core/usage-error.js";
-import { findOption, findPresetCall, type Option, type Options, readMeta } from "../option.js";
-import { REFERENCE } from "../reference/reference.js";
-import { findStoreSetting } from "../reference/settings.js";
-import { WORKLOADS } from "../workload/presets.js";
+import { WORKLOADS } from "../core/workload/presets.js";
+import { REFERENCE } from "../store/reference/reference.js";
+import { findStoreSetting } from "../store/reference/settings.js";
 
 /** Follows a run. Every method is optional. */
 export type Observer = Partial<ProgressObserver>;

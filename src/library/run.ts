@@ -13,14 +13,14 @@ import type { Test } from "../config/test.js";
 import type { ResolvedTest } from "../core/resolved-test.js";
 import type { RunConfig } from "../core/test-spec.js";
 import { requireValue } from "../core/usage-error.js";
-import { type Defect, listDefects } from "../diagnosis/defects.js";
-import { addFindings } from "../diagnosis/diagnosis-text.js";
-import { scoreVerdict } from "../diagnosis/scorecard.js";
-import { type Diagnosis, diagnose } from "../diagnosis/violations.js";
-import { RUN_FILES } from "../directory/files.js";
-import { readConfig, readMessages } from "../directory/run-directory.js";
-import type { RunControls } from "../harness/run-controls.js";
-import { runResolvedTest, SEED_VARIABLE } from "../harness/run-test.js";
+import { type Defect, listDefects } from "../result/diagnosis/defects.js";
+import { addFindings } from "../result/diagnosis/diagnosis-text.js";
+import { scoreVerdict } from "../result/diagnosis/scorecard.js";
+import { type Diagnosis, diagnose } from "../result/diagnosis/violations.js";
+import { RUN_FILES } from "../result/directory/files.js";
+import { readConfig, readMessages } from "../result/directory/run-directory.js";
+import type { RunControls } from "../run/placement/run-controls.js";
+import { runResolvedTest, SEED_VARIABLE } from "../run/placement/run-test.js";
 import type { FinishedRun } from "../run/result.js";
 import { makeCall } from "./calls.js";
 import { type CallOptions, requireKnownOptions, requireObject, requireUnits } from "./options.js";
@@ -90,7 +90,7 @@ export async function runTest(
     const resolved = "loaded" in test ? test : await readTest(test, options, observer.warning);
     const run = await runResolvedTest(resolved, { ...options, observer, signal: createSignal() });
     // Every file with a definition imports the library, and most run no test.
-    const { updateIndex } = await import("../directory/update-index.js");
+    const { updateIndex } = await import("../result/directory/update-index.js");
     updateIndex(dirname(run.dir), observer);
     return { ...run, ...describeVerdict(run), warnings: [...warnings] };
   });
@@ -135,7 +135,7 @@ export async function inspectRun(
 ): Promise<InspectedRun> {
   const warnings: string[] = [];
   // Every file with a definition imports the library, and most read no runs.
-  const { checkPath } = await import("../check/check-path.js");
+  const { checkPath } = await import("../result/check/check-path.js");
   const checked = await checkPath(dir, { verbose: true }, (text) => warnings.push(text));
   const config =
     checked.config ?? requireValue(readConfig(dir), `${dir} is not the directory of a run:`);

@@ -1,7 +1,7 @@
 /** The rows of a scorecard by the names of their checks. */
 
 import type { DetailsByChecker } from "../../checker/checks.js";
-import type { Score, Scorecard } from "../diagnosis/scorecard.js";
+import type { Score, Scorecard } from "../result/diagnosis/scorecard.js";
 
 /**
  * The rows of a scorecard by the names of their checks. `fresh?.count` is the number of stale reads,

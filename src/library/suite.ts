@@ -2,12 +2,12 @@
 
 import type { Excuse } from "../../checker/run/excuses.js";
 import type { Validity } from "../../checker/verdict.js";
+import type { Duration } from "../core/option.js";
 import { UsageError } from "../core/usage-error.js";
-import type { Defect, KnownResult, SuiteViolation } from "../diagnosis/defects.js";
-import type { EndedSuite, SuiteDisplay } from "../gate/run-suite.js";
-import type { SelectedSuite } from "../gate/select-tests.js";
-import { listExcuses, listLogged, type TestResult } from "../gate/test-result.js";
-import type { Duration } from "../option.js";
+import type { Defect, KnownResult, SuiteViolation } from "../result/diagnosis/defects.js";
+import type { EndedSuite, SuiteDisplay } from "../search/gate/run-suite.js";
+import type { SelectedSuite } from "../search/gate/select-tests.js";
+import { listExcuses, listLogged, type TestResult } from "../search/gate/test-result.js";
 import { makeCall } from "./calls.js";
 import { type CallOptions, requireKnownOptions, requireUnits } from "./options.js";
 import { nameScores, type Scored } from "./scores.js";
@@ -106,7 +106,7 @@ export async function runSuite(
     const selected = display && typeof suite === "object" ? suite : await readSuite(suite, options);
 
     // Every file with a definition imports the library, and most need no suites.
-    const { runSelectedSuite } = await import("../gate/run-suite.js");
+    const { runSelectedSuite } = await import("../search/gate/run-suite.js");
     const ended = await runSelectedSuite(selected, {
       ...display,
       out,
@@ -147,7 +147,7 @@ async function readSuite(file: unknown, options: RunSuiteOptions): Promise<Selec
     ]);
   }
 
-  const { selectSuite } = await import("../gate/select-tests.js");
+  const { selectSuite } = await import("../search/gate/select-tests.js");
   return selectSuite(file, options);
 }
 

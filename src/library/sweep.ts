@@ -11,13 +11,13 @@ import type { CheckedName, DatabaseName, SettingsOf, WorkloadName } from "../con
 import { formatOptions, normalizeOptions } from "../config/options.js";
 import type { Test } from "../config/test.js";
 import { completeObserver } from "../core/observer.js";
+import { formatValue, type Given, type GivenOptions } from "../core/option.js";
 import { UsageError } from "../core/usage-error.js";
-import { SWEEP_FILES } from "../directory/files.js";
-import { formatValue, type Given, type GivenOptions } from "../option.js";
-import type { PlannedSweep } from "../sweep/plan.js";
-import type { SweepReport } from "../sweep/report.js";
-import type { SettingSummary } from "../sweep/rows.js";
-import type { SweepControls } from "../sweep/run-sweep.js";
+import { SWEEP_FILES } from "../result/directory/files.js";
+import type { PlannedSweep } from "../search/sweep/plan.js";
+import type { SweepReport } from "../search/sweep/report.js";
+import type { SettingSummary } from "../search/sweep/rows.js";
+import type { SweepControls } from "../search/sweep/run-sweep.js";
 import { makeCall } from "./calls.js";
 import { type CallOptions, requireKnownOptions, requireObject, requireUnits } from "./options.js";
 import { nameScores, type Scored } from "./scores.js";
@@ -147,7 +147,7 @@ export async function runSweep(
     const signal = createSignal();
 
     // Every file with a definition imports the library, and most need no sweeps.
-    const { runPlannedSweep } = await import("../sweep/run-sweep.js");
+    const { runPlannedSweep } = await import("../search/sweep/run-sweep.js");
     const { dir, report } = await runPlannedSweep(plan, { out, signal, observer, ...controls });
 
     const { status, title, sentences, setting, isGuaranteed } = report.recommendation;
@@ -177,7 +177,7 @@ async function prepareSweep(
   requireUnits({ database: sweep.database, ...sweep.compare });
   const { given, compared } = readSweep(sweep);
 
-  const { planSweep } = await import("../sweep/plan.js");
+  const { planSweep } = await import("../search/sweep/plan.js");
   const flags = {
     ...given,
     for: options.for,

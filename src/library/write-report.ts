@@ -1,14 +1,14 @@
 /** Writes the report of a checked run or history as a page. */
 
 import { basename, dirname } from "node:path";
-import type { CheckedPath } from "../check/check-path.js";
-import { type Diagnosis, diagnose } from "../diagnosis/violations.js";
-import { isDirectory } from "../directory/archive.js";
-import { createFolderOf, writeOutput } from "../directory/create-run.js";
-import { readNodeLogs } from "../directory/node-logs.js";
-import { readSurroundings } from "../directory/page-surroundings.js";
-import { readMessages, readTraces } from "../directory/run-directory.js";
-import { renderReport } from "../report/report.js";
+import type { CheckedPath } from "../result/check/check-path.js";
+import { type Diagnosis, diagnose } from "../result/diagnosis/violations.js";
+import { isDirectory } from "../result/directory/archive.js";
+import { createFolderOf, writeOutput } from "../result/directory/create-run.js";
+import { readNodeLogs } from "../result/directory/node-logs.js";
+import { readSurroundings } from "../result/directory/page-surroundings.js";
+import { readMessages, readTraces } from "../result/directory/run-directory.js";
+import { renderReport } from "../result/report/report.js";
 
 /** Writes the report to `file`. `path` is the run directory or history, or - for standard input. */
 export async function writeReport(

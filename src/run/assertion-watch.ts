@@ -2,7 +2,7 @@
 
 import { RECORDED_MAX } from "../../checker/run/assertions.js";
 import type { TestCluster } from "../core/test-cluster.js";
-import type { HistoryWriter } from "../directory/history-writer.js";
+import type { HistoryWriter } from "../result/directory/history-writer.js";
 
 /** A step of a walk mostly takes longer, so a story has the assertion in the step that broke it. */
 const POLL_MS = 100;

@@ -3,8 +3,8 @@
 import { formatDuration, formatList } from "../../checker/base/text.js";
 import { findFailoverMs, hasFailedOver, type Outage } from "../../checker/run/outages.js";
 import { type Failover, ifKnown, mayFailOver } from "../../checker/run/run-record.js";
+import { listReplaceable } from "../core/plan/cast.js";
 import { measuresFailover, type Trial } from "../core/trial.js";
-import { listReplaceable } from "../plan/cast.js";
 import { PROBE_KEYS } from "./prober.js";
 import { type Run } from "./run-context.js";
 import { listHungNodes } from "./serving.js";

@@ -6,9 +6,9 @@
 import { maxBy, range } from "es-toolkit";
 import type { Outage } from "../../checker/run/outages.js";
 import { homeOfThread } from "../core/client.js";
-import { MANY_WRITES } from "../plan/walk.js";
-import type { Generator } from "../workload/generator.js";
-import { onThreadSet } from "../workload/threads.js";
+import { MANY_WRITES } from "../core/plan/walk.js";
+import type { Generator } from "../core/workload/generator.js";
+import { onThreadSet } from "../core/workload/threads.js";
 import type { Run } from "./run-context.js";
 
 /** The first and the last keys of a walk are those that its other steps have met. */

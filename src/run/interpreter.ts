@@ -7,8 +7,8 @@
 
 import { REAL_TIME, type Time } from "../../nemesis/time.js";
 import type { Client, Completion, OpenClient } from "../core/client.js";
-import type { HistoryWriter } from "../directory/history-writer.js";
-import type { Generator, GeneratorContext, Invocation } from "../workload/generator.js";
+import type { Generator, GeneratorContext, Invocation } from "../core/workload/generator.js";
+import type { HistoryWriter } from "../result/directory/history-writer.js";
 
 export interface InterpretOptions {
   readonly generator: Generator;

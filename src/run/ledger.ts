@@ -10,7 +10,7 @@ import { isArray, type Json } from "../../checker/base/json.js";
 import { isWrite, type MicroOp } from "../../checker/base/micro-op.js";
 import { canonical } from "../../checker/history/canonical.js";
 import type { OpEvent } from "../../checker/history/event.js";
-import type { Workload } from "../workload/workload.js";
+import type { Workload } from "../core/workload/workload.js";
 
 /** The acknowledged writes of a key that its values do not show. */
 export interface Shortfall {

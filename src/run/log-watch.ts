@@ -5,7 +5,7 @@ import { reportsFailure } from "../../checker/run/error-reports.js";
 import { LOGGED_MAX } from "../../checker/run/logs.js";
 import type { LoggedFailure } from "../../checker/run/run-record.js";
 import { hideSecrets } from "../core/secrets.js";
-import { listLogs, readLogFrom } from "../directory/node-logs.js";
+import { listLogs, readLogFrom } from "../result/directory/node-logs.js";
 
 /** A recorded line is cut after this many characters. */
 const LENGTH_MAX = 500;

@@ -22,8 +22,8 @@ import type {
   Patience,
   RequestKind,
   SentRequest,
-} from "../workload/generator.js";
-import { DONE_STEP, PENDING_STEP, pendingUntil } from "../workload/step.js";
+} from "../core/workload/generator.js";
+import { DONE_STEP, PENDING_STEP, pendingUntil } from "../core/workload/step.js";
 import type { ClientThreads } from "./interpreter.js";
 
 export interface PacerOptions {

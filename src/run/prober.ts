@@ -10,9 +10,9 @@ import type { ProbeRequest } from "../../checker/run/run-record.js";
 import type { Client, Completion } from "../core/client.js";
 import type { ClusterClients } from "../core/database.js";
 import { PROBE_PREFIX } from "../core/encoding.js";
-import type { HistoryWriter } from "../directory/history-writer.js";
-import type { Op } from "../workload/generate-ops.js";
-import type { Probe, TxnMapping } from "../workload/workload.js";
+import type { Op } from "../core/workload/generate-ops.js";
+import type { Probe, TxnMapping } from "../core/workload/workload.js";
+import type { HistoryWriter } from "../result/directory/history-writer.js";
 
 /**
  * The keys with which outages are measured. If keys are hashed, a node that has a third of all keys

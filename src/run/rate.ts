@@ -10,7 +10,7 @@ import type { Time } from "../../nemesis/time.js";
 import type { RunObserver } from "../core/observer.js";
 import type { TestSpec } from "../core/test-spec.js";
 import type { Load } from "../core/trial.js";
-import type { HistoryWriter } from "../directory/history-writer.js";
+import type { HistoryWriter } from "../result/directory/history-writer.js";
 import type { Pacer } from "./pacer.js";
 import type { RunTracker } from "./run-tracker.js";
 

@@ -12,7 +12,7 @@ import { type Client, type Completion, homeOfThread } from "../core/client.js";
 import type { ClusterClients } from "../core/database.js";
 import { PROBE_PREFIX } from "../core/encoding.js";
 import { findConvergenceLimit } from "../core/expectation.js";
-import type { TxnMapping } from "../workload/workload.js";
+import type { TxnMapping } from "../core/workload/workload.js";
 import { type ProbeClient } from "./prober.js";
 import type { Run } from "./run-context.js";
 

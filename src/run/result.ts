@@ -1,7 +1,7 @@
 /** What a run returns. */
 
-import type { JudgedRun } from "../check/judge-run.js";
 import type { RunConfig } from "../core/test-spec.js";
+import type { JudgedRun } from "../result/check/judge-run.js";
 
 /** The outcome of a run. */
 export interface FinishedRun extends JudgedRun {

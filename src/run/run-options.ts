@@ -1,13 +1,13 @@
 /** What the run loop needs to know besides the test. */
 
-import type { MessageRetention } from "../check/judge-run.js";
 import type { CommandEvent } from "../cluster/commands.js";
 import type { RemoteHost } from "../cluster/remote-host.js";
 import type { Attend } from "../core/hold.js";
 import type { Measurements, RunObserver } from "../core/observer.js";
 import type { RerunCommand, SuiteTestReference } from "../core/test-spec.js";
 import type { KnownDefect } from "../core/traits.js";
-import type { Sought } from "../diagnosis/sought.js";
+import type { MessageRetention } from "../result/check/judge-run.js";
+import type { Sought } from "../result/diagnosis/sought.js";
 
 export interface RunOptions {
   readonly out: string;

@@ -30,7 +30,7 @@ import {
   listServiceKinds,
 } from "../../checker/run/services.js";
 import { effectsOf } from "../../checker/run/tested.js";
-import type { Workload } from "../workload/workload.js";
+import type { Workload } from "../core/workload/workload.js";
 import { Ledger } from "./ledger.js";
 
 /** The latest failure of a service. `time` is that of the history, ns. */

@@ -33,7 +33,7 @@ import {
   type Trial,
   UNCOUNTED_MESSAGES,
 } from "../core/trial.js";
-import type { RequestKind } from "../workload/generator.js";
+import type { RequestKind } from "../core/workload/generator.js";
 import { awaitChangedNodes, awaitEarlierRepairs, needsQuiet } from "./changed-nodes.js";
 import { listFillerKeys } from "./filler-keys.js";
 import { findFixedLeader, findLeader, noteLeader } from "./find-leader.js";

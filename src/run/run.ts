@@ -6,7 +6,6 @@ import { join } from "node:path";
 import { omit } from "es-toolkit";
 import { errorMessage } from "../../checker/base/text.js";
 import { listModelMistakes } from "../../checker/judge.js";
-import { judgeRun } from "../check/judge-run.js";
 import { watchCommands } from "../cluster/commands.js";
 import { NodeStartError } from "../cluster/node.js";
 import { OWN_PREFIX } from "../core/client.js";
@@ -17,10 +16,11 @@ import type { NodeStart } from "../core/test-cluster.js";
 import type { RunConfig } from "../core/test-spec.js";
 import { UsageError } from "../core/usage-error.js";
 import { readVersionOfKvtest } from "../core/version.js";
-import { describeLogged } from "../diagnosis/outline.js";
-import { ActivityRecorder, type FinishedActivity } from "../directory/activity.js";
-import { readCommit, recallCommit } from "../directory/checkout.js";
-import { createRun, formatRunId } from "../directory/create-run.js";
+import { judgeRun } from "../result/check/judge-run.js";
+import { describeLogged } from "../result/diagnosis/outline.js";
+import { ActivityRecorder, type FinishedActivity } from "../result/directory/activity.js";
+import { readCommit, recallCommit } from "../result/directory/checkout.js";
+import { createRun, formatRunId } from "../result/directory/create-run.js";
 import { ClusterSession } from "./cluster-session.js";
 import { logObserver, logVerdict } from "./log-progress.js";
 import { type Runnable, record } from "./record.js";
@@ -40,7 +40,7 @@ export async function run(
   const { test, database } = runnable;
   const info = test.database;
   // A simulation can be repeated exactly from its seed, so it keeps no log and need not load pino.
-  const logging = test.simulated === true ? null : await import("../directory/run-log.js");
+  const logging = test.simulated === true ? null : await import("../result/directory/run-log.js");
 
   const startedAt = new Date();
   const keyPrefix = OWN_PREFIX + startedAt.getTime().toString(36);

@@ -2,9 +2,9 @@
 
 import type { RunEventValues } from "../../checker/run/run-record.js";
 import { type Remark } from "../../checker/run/run-record.js";
+import { createNumbering } from "../core/plan/written-plan.js";
 import type { PickedTrial } from "../core/trial.js";
 import { isReadBack, type PickTrial, type TrialReport } from "../core/trial.js";
-import { createNumbering } from "../plan/written-plan.js";
 import { type Run } from "./run-context.js";
 import { joinReports, reportTrial } from "./trial-report.js";
 import type { EndedTrial, NextTrial, TrialSource } from "./trial-source.js";

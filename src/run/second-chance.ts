@@ -4,9 +4,9 @@
  */
 
 import { countSituations, LONG_MS, listMissed } from "../../checker/run/situations.js";
+import { wait } from "../core/plan/cast.js";
+import { createNumbering } from "../core/plan/written-plan.js";
 import { insertInstruction, isWalk, type Trial } from "../core/trial.js";
-import { wait } from "../plan/cast.js";
-import { createNumbering } from "../plan/written-plan.js";
 import { describeBlocked, findBlocked } from "./failover.js";
 import { readBack } from "./read-back.js";
 import { type Run } from "./run-context.js";

@@ -2,7 +2,7 @@
 
 import type { OpEvent } from "../../checker/history/event.js";
 import type { Instruction, Trial } from "../core/trial.js";
-import type { SentRequest } from "../workload/generator.js";
+import type { SentRequest } from "../core/workload/generator.js";
 
 /**
  * Whether later requests or a proof may depend on what this instruction draws. Other requests follow

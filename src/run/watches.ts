@@ -12,9 +12,9 @@ import type { NodeExit } from "../../checker/run/run-record.js";
 import { type ProcessorTimes, readProcessorTimes } from "../../nemesis/host/processes.js";
 import { sleepUntil } from "../../nemesis/timeout.js";
 import { READ_ONLY, READ_ONLY_ADVICE } from "../cluster/node-files.js";
-import { RUN_FILES } from "../directory/files.js";
-import { describeFullDisk, isDiskFull } from "../directory/full-disk.js";
-import { savePrograms } from "../directory/programs.js";
+import { RUN_FILES } from "../result/directory/files.js";
+import { describeFullDisk, isDiskFull } from "../result/directory/full-disk.js";
+import { savePrograms } from "../result/directory/programs.js";
 import { noteLeader, reportsLeader } from "./find-leader.js";
 import type { ConnectedRun, Run } from "./run-context.js";
 

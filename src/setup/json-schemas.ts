@@ -5,16 +5,16 @@ import { toKebabCase } from "../../checker/base/text.js";
 import { launchTemplate } from "../cluster/launch.js";
 import { TEST_OPTIONS } from "../config/options.js";
 import { SHARED_FIELDS, suiteSchema } from "../config/suite.js";
-import { databaseDefinition } from "../database/definition-schema.js";
-import { DATABASES } from "../database/known/catalogue.js";
 import {
   scoreSchema,
   subjectSchema,
   tableRowSchema,
   tableSchema,
-} from "../diagnosis/result-schemas.js";
-import { violationSchema } from "../diagnosis/violations.js";
-import { type StoredVerdict, storedVerdict } from "../directory/run-directory.js";
+} from "../result/diagnosis/result-schemas.js";
+import { violationSchema } from "../result/diagnosis/violations.js";
+import { type StoredVerdict, storedVerdict } from "../result/directory/run-directory.js";
+import { databaseDefinition } from "../store/database/definition-schema.js";
+import { DATABASES } from "../store/database/known/catalogue.js";
 
 /** The options under `run`, in every spelling. They are read as text, so any value may be right. */
 function describeOptions(): z.ZodType {

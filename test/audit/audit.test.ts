@@ -1,7 +1,7 @@
 /** Audits a few runs, and shows that the audit notices false statements. */
 
 import { beforeAll, describe, expect, test } from "vitest";
-import type { StoryStep } from "../../src/diagnosis/story.js";
+import type { StoryStep } from "../../src/result/diagnosis/story.js";
 import { longTest } from "../support/long-tests.js";
 import { rounds } from "../support/rounds.js";
 import { auditOutput, auditRuns } from "./audit.js";

@@ -1,6 +1,6 @@
 /** Audits the verdict, the scorecard and the properties in the table of trials. */
 
-import type { Score } from "../../src/diagnosis/scorecard.js";
+import type { Score } from "../../src/result/diagnosis/scorecard.js";
 import {
   isRoundedFrom,
   type Output,

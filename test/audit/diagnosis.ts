@@ -1,7 +1,7 @@
 /** Audits the names of defects, and when and where they are said to have been seen. */
 
 import { sentenceText } from "../../checker/sentence.js";
-import type { Violation } from "../../src/diagnosis/violations.js";
+import type { Violation } from "../../src/result/diagnosis/violations.js";
 import { isRoundedFrom, type Output, parseDuration, type Statements, state } from "./output.js";
 import {
   findLosses,

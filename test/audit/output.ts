@@ -6,12 +6,12 @@ import { listOutages } from "../../checker/run/outages.js";
 import { measurePerformance } from "../../checker/run/performance.js";
 import { summarizeAvailability } from "../../checker/run/performance-text.js";
 import { countSituations } from "../../checker/run/situations.js";
-import { createJudgeOptions } from "../../src/check/judge-options.js";
-import { measureLimit } from "../../src/check/limits.js";
 import { type Limit, parseExpectation } from "../../src/core/expectation.js";
-import { scoreVerdict } from "../../src/diagnosis/scorecard.js";
-import type { Story } from "../../src/diagnosis/story.js";
-import { diagnose, type Violation } from "../../src/diagnosis/violations.js";
+import { createJudgeOptions } from "../../src/result/check/judge-options.js";
+import { measureLimit } from "../../src/result/check/limits.js";
+import { scoreVerdict } from "../../src/result/diagnosis/scorecard.js";
+import type { Story } from "../../src/result/diagnosis/story.js";
+import { diagnose, type Violation } from "../../src/result/diagnosis/violations.js";
 import type { Truth } from "./truth.js";
 
 /** One thing that kvtest said. A "?" says nothing, so it is no statement. */

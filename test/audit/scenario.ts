@@ -4,12 +4,12 @@ import * as fc from "fast-check";
 import { toKebabCase } from "../../checker/base/text.js";
 import { readSchedule } from "../../nemesis/schedule/read-schedule.js";
 import { TEST_OPTIONS } from "../../src/config/options.js";
+import { createNumbering, wrapSchedule } from "../../src/core/plan/written-plan.js";
 import type { ResolvedTest } from "../../src/core/resolved-test.js";
-import { createNumbering, wrapSchedule } from "../../src/plan/written-plan.js";
-import { PLANTED_BUGS } from "../../src/reference/server/protocol/planted-bugs.js";
-import { WORKLOADS } from "../../src/workload/presets.js";
+import { WORKLOADS } from "../../src/core/workload/presets.js";
+import { PLANTED_BUGS } from "../../src/store/reference/server/protocol/planted-bugs.js";
 import { listProblems, planReference } from "../config/plan-test.js";
-import { MATRIX_ROWS } from "../reference/server/matrix/rows.js";
+import { MATRIX_ROWS } from "../store/reference/server/matrix/rows.js";
 import { between, type Draw, drawn, oneOf } from "../support/drawn.js";
 
 export interface Scenario {

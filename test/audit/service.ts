@@ -1,7 +1,7 @@
 /** Which keys the cluster could not serve, by the state of the simulator and the arithmetic of quorums. */
 
-import { Ring } from "../../src/reference/server/quorum/ring.js";
-import { storeOf } from "../reference/simulate.js";
+import { Ring } from "../../src/store/reference/server/quorum/ring.js";
+import { storeOf } from "../store/reference/simulate.js";
 import {
   contains,
   overlap,

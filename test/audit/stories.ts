@@ -1,7 +1,7 @@
 /** Audits stories: all that they say has happened, and they leave out no fault and no proof. */
 
 import { sentenceText } from "../../checker/sentence.js";
-import type { StoryStep } from "../../src/diagnosis/story.js";
+import type { StoryStep } from "../../src/result/diagnosis/story.js";
 import { hasTakeover } from "./outages.js";
 import { type Output, type Statements, state } from "./output.js";
 import { contains, overlap, spanEvents, type Truth } from "./truth.js";

@@ -7,11 +7,11 @@ import type { HistoryEvent, Json, OpEvent } from "../../checker/history/event.js
 import { type Completion, overrideClient } from "../../src/core/client.js";
 import type { ClusterClients } from "../../src/core/database.js";
 import type { TestSpec } from "../../src/core/test-spec.js";
-import type { HistoryWriter } from "../../src/directory/history-writer.js";
-import { createCore } from "../../src/reference/server/create-core.js";
-import type { Core, Members } from "../../src/reference/server/protocol/protocol.js";
-import type { SimulatedCluster } from "../../src/reference/simulated-cluster.js";
-import { simulateEvents, storeOf } from "../reference/simulate.js";
+import type { HistoryWriter } from "../../src/result/directory/history-writer.js";
+import { createCore } from "../../src/store/reference/server/create-core.js";
+import type { Core, Members } from "../../src/store/reference/server/protocol/protocol.js";
+import type { SimulatedCluster } from "../../src/store/reference/simulated-cluster.js";
+import { simulateEvents, storeOf } from "../store/reference/simulate.js";
 import { planScenario, type Scenario } from "./scenario.js";
 
 /** A part of the run, by the indexes of events and by time. */

@@ -6,13 +6,13 @@
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
-import { HistoryWriter } from "../../dist/src/directory/history-writer.js";
-import { RegisterClient } from "../../dist/src/reference/register-client.js";
-import { configureStore } from "../../dist/src/reference/settings.js";
-import { startReferenceCluster } from "../../dist/src/reference/start-cluster.js";
+import { timeLimit } from "../../dist/src/core/workload/bounds.js";
+import { workloads } from "../../dist/src/core/workload/presets.js";
+import { HistoryWriter } from "../../dist/src/result/directory/history-writer.js";
 import { ClientThreads, interpret } from "../../dist/src/run/interpreter.js";
-import { timeLimit } from "../../dist/src/workload/bounds.js";
-import { workloads } from "../../dist/src/workload/presets.js";
+import { RegisterClient } from "../../dist/src/store/reference/register-client.js";
+import { configureStore } from "../../dist/src/store/reference/settings.js";
+import { startReferenceCluster } from "../../dist/src/store/reference/start-cluster.js";
 
 const [rounds = 5, roundMs = 3_000] = process.argv.slice(2).map(Number);
 const KEYS = 10;

@@ -166,7 +166,7 @@ const cpuSeconds = () => (process.cpuUsage().user + process.cpuUsage().system) /
  * level.
  */
 async function measureLevel(file, level) {
-  const { readHistoryFile } = await import("../../dist/src/directory/history-file.js");
+  const { readHistoryFile } = await import("../../dist/src/result/directory/history-file.js");
   const { separateWrites } = await dist("isolation/repeats");
   const { observe } = await dist("isolation/observed");
   const { decide } = await dist("isolation/decide");

@@ -17,8 +17,8 @@ import { connect, createServer } from "node:net";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { CLIENTS, openLinks } from "../../dist/nemesis/index.js";
-import { configureStore } from "../../dist/src/reference/settings.js";
-import { startReferenceCluster } from "../../dist/src/reference/start-cluster.js";
+import { configureStore } from "../../dist/src/store/reference/settings.js";
+import { startReferenceCluster } from "../../dist/src/store/reference/start-cluster.js";
 
 const [roundMs = 2_000, rounds = 5] = process.argv.slice(2).map(Number);
 const KEYS = 10;

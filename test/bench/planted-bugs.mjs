@@ -29,7 +29,7 @@ import { createJiti } from "jiti";
 
 /** @type {{ ALL_BUGS: { name: string }[], buildKvtest: (name: string, dir: string) => string }} */
 const { ALL_BUGS, buildKvtest } = await createJiti(import.meta.url).import(
-  "../reference/server/hunt/variants.ts",
+  "../store/reference/server/hunt/variants.ts",
 );
 
 const [runs = "100", prefix = ""] = process.argv.slice(2);

@@ -82,7 +82,7 @@ async function reportCommand(args) {
 }
 
 async function readHistory(file) {
-  const { readHistoryFile } = await import("../../dist/src/directory/history-file.js");
+  const { readHistoryFile } = await import("../../dist/src/result/directory/history-file.js");
   if (!(await readHistoryFile(file, {})).ok) throw new Error("not a history");
 }
 

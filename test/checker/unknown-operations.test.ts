@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 import { checkHistory } from "../../checker/check-history.js";
 import { MODEL_NAMES } from "../../checker/model/models.js";
-import { CHECKABLE_NAMES } from "../../src/check/check-subject.js";
+import { CHECKABLE_NAMES } from "../../src/result/check/check-subject.js";
 import { inTurn } from "./history/in-turn.js";
 
 test("a last read under another name is refused, until the user renames it or leaves it out", () => {

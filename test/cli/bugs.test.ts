@@ -1,7 +1,10 @@
 import { expect, test } from "vitest";
-import { PLANTED_BUGS, type PlantedBug } from "../../src/reference/server/protocol/planted-bugs.js";
+import {
+  PLANTED_BUGS,
+  type PlantedBug,
+} from "../../src/store/reference/server/protocol/planted-bugs.js";
 import { listProblems } from "../config/plan-test.js";
-import { parseFlagText } from "../reference/server/hunt/hunt.js";
+import { parseFlagText } from "../store/reference/server/hunt/hunt.js";
 import { kvtestHere } from "./kvtest.js";
 
 test("every planted bug is listed with what it breaks and a command that shows it", async () => {

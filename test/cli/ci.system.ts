@@ -3,7 +3,7 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { execa } from "execa";
 import { describe, expect, test } from "vitest";
-import { keepSettled, listTrialRecords } from "../../src/record/records.js";
+import { keepSettled, listTrialRecords } from "../../src/search/record/records.js";
 import { repeatIfBusy } from "../support/repeat-if-busy.js";
 import { type CommandResult, kvtest, kvtestHere, listProcesses, program, until } from "./kvtest.js";
 import { askKvtest } from "./resident.js";

@@ -7,7 +7,7 @@ import * as fs from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { nameOwnImage } from "../../src/cluster/container/own-image.js";
-import { copyPrograms } from "../database/build-image.js";
+import { copyPrograms } from "../store/database/build-image.js";
 import { repeatIfBusy } from "../support/repeat-if-busy.js";
 import { listProcesses, repoRoot, until } from "./kvtest.js";
 import { createLaptop, INIT } from "./laptop.js";

@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { LaunchTemplate } from "../../src/cluster/launch.js";
 import { fillLaunchTemplate } from "../../src/cluster/node-definition.js";
-import { expandDefinition } from "../../src/database/node-definitions.js";
-import { makeInert } from "../../src/diagnosis/inert-text.js";
+import { makeInert } from "../../src/result/diagnosis/inert-text.js";
+import { expandDefinition } from "../../src/store/database/node-definitions.js";
 import { freshDir, kvtest } from "./kvtest.js";
 
 const AWKWARD = String.raw`/My Store/anna's "$HOME" \ * ; ` + "`id`";

@@ -4,7 +4,7 @@ import { mkdirSync, symlinkSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, test, vi } from "vitest";
 import { isOnPath, ON_PATH_VARIABLE } from "../../src/core/own-command.js";
-import { readConfig } from "../../src/directory/run-directory.js";
+import { readConfig } from "../../src/result/directory/run-directory.js";
 import { freshDir, program, repoRoot } from "./kvtest.js";
 
 afterEach(() => void vi.unstubAllEnvs());

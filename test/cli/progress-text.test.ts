@@ -2,8 +2,8 @@
 
 import { expect, test } from "vitest";
 import { describeReruns, describeSearch } from "../../src/cli/progress-text.js";
-import type { RerunProgress } from "../../src/rerun/rerun-defect.js";
-import type { SearchProgress } from "../../src/search/policy.js";
+import type { SearchProgress } from "../../src/search/pool/policy.js";
+import type { RerunProgress } from "../../src/search/rerun/rerun-defect.js";
 
 const SEARCH = { trials: 31, clusters: 9, parked: 0, leftMs: 0, missing: [], defects: 0 };
 

@@ -4,8 +4,8 @@ import { expect, test } from "vitest";
 import { adviseAfterReruns } from "../../src/cli/rerun-advice.js";
 import { requireDatabase } from "../../src/config/load.js";
 import { requireResolved } from "../../src/config/resolve-test.js";
-import type { DefectInGate } from "../../src/gate/rare-defect.js";
-import type { EndedReruns } from "../../src/rerun/rerun-defect.js";
+import type { DefectInGate } from "../../src/search/gate/rare-defect.js";
+import type { EndedReruns } from "../../src/search/rerun/rerun-defect.js";
 
 const IN_GATE: DefectInGate = { count: 2, trials: 40, tookMs: 120_000, next: "runs/b/hang" };
 const RESOLVED = requireResolved(await requireDatabase("etcd"));

@@ -7,7 +7,7 @@ import { freshDir, repoRoot } from "./kvtest.js";
 
 export function project(text: string): string {
   const dir = freshDir();
-  copyFileSync(join(repoRoot, "test/gate/fixture/store.py"), join(dir, "store.py"));
+  copyFileSync(join(repoRoot, "test/search/gate/fixture/store.py"), join(dir, "store.py"));
   writeFileSync(join(dir, "kvtest.config.yaml"), text);
   return dir;
 }

@@ -1,9 +1,9 @@
 /** Reads what `kvtest ci` and `kvtest campaign` print with `--json`, and what they record. */
 
 import { existsSync } from "node:fs";
-import { readSuiteFile } from "../../src/gate/suite-file.js";
-import type { TestResult } from "../../src/gate/test-result.js";
-import { findResultFolders } from "../../src/record/results-file.js";
+import { readSuiteFile } from "../../src/search/gate/suite-file.js";
+import type { TestResult } from "../../src/search/gate/test-result.js";
+import { findResultFolders } from "../../src/search/record/results-file.js";
 
 export const parseResults = (stdout: string): readonly TestResult[] =>
   (JSON.parse(stdout) as { results: TestResult[] }).results;

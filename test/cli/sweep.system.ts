@@ -1,11 +1,15 @@
 import { existsSync, readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, onTestFinished, test } from "vitest";
-import { keepSettled, listTrialRecords, type SearchRecord } from "../../src/record/records.js";
-import { readResultsFile } from "../../src/record/results-file.js";
-import { listRecords, type SweepLine } from "../../src/sweep/parts.js";
-import { SHARES } from "../../src/sweep/plan.js";
-import type { SweepReport } from "../../src/sweep/report.js";
+import {
+  keepSettled,
+  listTrialRecords,
+  type SearchRecord,
+} from "../../src/search/record/records.js";
+import { readResultsFile } from "../../src/search/record/results-file.js";
+import { listRecords, type SweepLine } from "../../src/search/sweep/parts.js";
+import { SHARES } from "../../src/search/sweep/plan.js";
+import type { SweepReport } from "../../src/search/sweep/report.js";
 import { freshDir, kvtest, kvtestHere, listProcesses, until } from "./kvtest.js";
 import { askKvtest } from "./resident.js";
 import { createQuirkyProject } from "./suite-project.js";

@@ -2,10 +2,10 @@ import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { listLateViolations } from "../../src/cli/sweep-command.js";
-import type { SweepReport } from "../../src/sweep/report.js";
+import type { SweepReport } from "../../src/search/sweep/report.js";
+import { plan, play, report as reportPlayed } from "../search/sweep/play-sweep.js";
 import { longTest } from "../support/long-tests.js";
 import { lastLine } from "../support/wording.js";
-import { plan, play, report as reportPlayed } from "../sweep/play-sweep.js";
 import { freshDir, kvtestHere } from "./kvtest.js";
 
 type SweepOutput = SweepReport & { readonly dir: string };

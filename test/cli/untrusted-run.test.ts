@@ -12,7 +12,7 @@ import {
 } from "node:fs";
 import { join } from "node:path";
 import { beforeAll, describe, expect, test } from "vitest";
-import { readConfig } from "../../src/directory/run-directory.js";
+import { readConfig } from "../../src/result/directory/run-directory.js";
 import { longTest } from "../support/long-tests.js";
 import { hideFolders, lastLine } from "../support/wording.js";
 import { freshDir, kvtestHere } from "./kvtest.js";

@@ -6,7 +6,7 @@ import {
   manyRun,
   ringRun,
   toleratedRun,
-} from "../report/transactions.js";
+} from "../result/report/transactions.js";
 
 const STYLE = { colour: false, columns: 100 };
 

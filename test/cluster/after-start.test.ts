@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
-import { runAfterStart } from "../../src/database/after-start.js";
-import { serve } from "../database/http-store.js";
+import { runAfterStart } from "../../src/store/database/after-start.js";
+import { serve } from "../store/database/http-store.js";
 
 test("afterStart can tell the first start from a restart", async () => {
   const paths: string[] = [];

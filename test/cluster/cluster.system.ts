@@ -1,9 +1,12 @@
 import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { afterEach, expect, onTestFinished, test, vi } from "vitest";
-import { ReplicaConnection } from "../../src/reference/connection.js";
-import type { LeaderConfig } from "../../src/reference/server/protocol/wire.js";
-import { type ReferenceCluster, startReferenceCluster } from "../../src/reference/start-cluster.js";
+import { ReplicaConnection } from "../../src/store/reference/connection.js";
+import type { LeaderConfig } from "../../src/store/reference/server/protocol/wire.js";
+import {
+  type ReferenceCluster,
+  startReferenceCluster,
+} from "../../src/store/reference/start-cluster.js";
 import { freshDir, listProcesses, until } from "../cli/kvtest.js";
 
 const clusters: ReferenceCluster[] = [];

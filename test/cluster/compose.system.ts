@@ -7,7 +7,7 @@ import { expect, test } from "vitest";
 import { findExecutable } from "../../nemesis/host/run-program.js";
 import { freshDir, kvtest, kvtestHere, listProcesses } from "../cli/kvtest.js";
 import { HAS_NAMESPACES, kvtestAsUser } from "../cli/ordinary-user.js";
-import { buildImage } from "../database/build-image.js";
+import { buildImage } from "../store/database/build-image.js";
 import { repeatIfBusy } from "../support/repeat-if-busy.js";
 import { hideFolders, linesWith } from "../support/wording.js";
 

@@ -3,9 +3,9 @@
 import { expect, test } from "vitest";
 import { listSupportedFaults } from "../../nemesis/index.js";
 import { describeProcessSupport } from "../../src/cluster/fault-support.js";
-import { startReferenceCluster } from "../../src/reference/start-cluster.js";
+import { startReferenceCluster } from "../../src/store/reference/start-cluster.js";
 import { freshDir, kvtest, kvtestHere, listProcesses } from "../cli/kvtest.js";
-import { leaderConfig } from "../reference/server/protocol/single-node.js";
+import { leaderConfig } from "../store/reference/server/protocol/single-node.js";
 import { repeatIfBusy } from "../support/repeat-if-busy.js";
 
 const nodes = ["n1", "n2"];

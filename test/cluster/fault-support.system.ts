@@ -4,11 +4,11 @@ import {
   describeAttachedSupport,
   describeProcessSupport,
 } from "../../src/cluster/fault-support.js";
-import { SimulatedCluster } from "../../src/reference/simulated-cluster.js";
-import { describeSimulatedSupport } from "../../src/reference/simulated-system.js";
-import { startReferenceCluster } from "../../src/reference/start-cluster.js";
+import { SimulatedCluster } from "../../src/store/reference/simulated-cluster.js";
+import { describeSimulatedSupport } from "../../src/store/reference/simulated-system.js";
+import { startReferenceCluster } from "../../src/store/reference/start-cluster.js";
 import { freshDir } from "../cli/kvtest.js";
-import { leaderConfig } from "../reference/server/protocol/single-node.js";
+import { leaderConfig } from "../store/reference/server/protocol/single-node.js";
 
 const protocol = leaderConfig({ quorumTimeoutMs: 500 });
 

@@ -4,10 +4,10 @@ import { Duplex } from "node:stream";
 import { expect, test } from "vitest";
 import { CLIENTS } from "../../nemesis/index.js";
 import type { Address } from "../../src/core/endpoint.js";
-import { ReplicaConnection } from "../../src/reference/connection.js";
-import { startReferenceCluster } from "../../src/reference/start-cluster.js";
+import { ReplicaConnection } from "../../src/store/reference/connection.js";
+import { startReferenceCluster } from "../../src/store/reference/start-cluster.js";
 import { freshDir } from "../cli/kvtest.js";
-import { leaderConfig } from "../reference/server/protocol/single-node.js";
+import { leaderConfig } from "../store/reference/server/protocol/single-node.js";
 
 /**
  * Sends a greeting over the connection or to the address. Returns "hello", or why there was no

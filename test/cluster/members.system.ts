@@ -10,16 +10,16 @@ import { createInjector } from "../../nemesis/inject/injector.js";
 import type { InjectionResult } from "../../nemesis/system.js";
 import { Cluster } from "../../src/cluster/cluster.js";
 import type { NodeSpec } from "../../src/cluster/launch.js";
-import { startExternalCluster } from "../../src/database/start-cluster.js";
-import type { Json, ProtocolConfig } from "../../src/reference/server/protocol/wire.js";
-import { startReferenceCluster } from "../../src/reference/start-cluster.js";
+import { startExternalCluster } from "../../src/store/database/start-cluster.js";
+import type { Json, ProtocolConfig } from "../../src/store/reference/server/protocol/wire.js";
+import { startReferenceCluster } from "../../src/store/reference/start-cluster.js";
 import { until } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
 import {
   leaderConfig,
   quorumConfig,
   raftConfig,
-} from "../reference/server/protocol/single-node.js";
+} from "../store/reference/server/protocol/single-node.js";
 
 const started: { cluster: Cluster; dir: string }[] = [];
 afterEach(async () => {

@@ -13,7 +13,7 @@ import { createNodeRunner } from "../../src/cluster/local-host.js";
 import { ClusterNode } from "../../src/cluster/node.js";
 import { createPlainHardware } from "../../src/cluster/node-hardware.js";
 import type { NodeProgram } from "../../src/cluster/node-program.js";
-import { isReady } from "../../src/database/definition-program.js";
+import { isReady } from "../../src/store/database/definition-program.js";
 import { freshDir, listProcesses } from "../cli/kvtest.js";
 import { waitUntil } from "../nemesis/network/peers.js";
 

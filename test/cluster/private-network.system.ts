@@ -11,13 +11,13 @@ import { readSocketTable } from "../../nemesis/host/sockets.js";
 import { freshDir, kvtest } from "../cli/kvtest.js";
 import { HAS_NAMESPACES, kvtestAsUser } from "../cli/ordinary-user.js";
 import { askKvtestAsUser } from "../cli/resident.js";
-import { missingFor } from "../database/installed.js";
+import { missingFor } from "../store/database/installed.js";
 
 /** A directory with db.yaml. */
 function defineStore(host: string, more: object = {}): string {
   const dir = freshDir();
   const args = [
-    join(import.meta.dirname, "../database/fixture/loopback.mjs"),
+    join(import.meta.dirname, "../store/database/fixture/loopback.mjs"),
     host,
     "{index}",
     "{port}",

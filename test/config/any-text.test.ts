@@ -7,10 +7,10 @@ import { readHistory } from "../../checker/history/reader.js";
 import { readSchedule } from "../../nemesis/schedule/read-schedule.js";
 import { listCleanLines } from "../../nemesis/schedule/statement-values.js";
 import { expandVariables } from "../../src/cluster/container/variables.js";
+import { parseWalk } from "../../src/core/plan/walk-text.js";
 import { UsageError } from "../../src/core/usage-error.js";
-import { parseEnvFile } from "../../src/database/compose/env-file.js";
-import { parseWalk } from "../../src/plan/walk-text.js";
 import { readCurlLines } from "../../src/setup/init/curl.js";
+import { parseEnvFile } from "../../src/store/database/compose/env-file.js";
 import { forAll } from "../support/drawn.js";
 import { rounds } from "../support/rounds.js";
 

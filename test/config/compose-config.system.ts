@@ -10,7 +10,7 @@ import {
   findComposeFile,
   readComposeFile,
   type Service,
-} from "../../src/database/compose/compose-file.js";
+} from "../../src/store/database/compose/compose-file.js";
 import { freshDir } from "../cli/kvtest.js";
 import { drawn, forAll } from "../support/drawn.js";
 import { rounds } from "../support/rounds.js";

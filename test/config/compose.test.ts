@@ -9,10 +9,10 @@ import { findNodeAt, resolveLaunchCommand } from "../../src/cluster/node-definit
 import { normalizeOptions } from "../../src/config/options.js";
 import { restoreRecorded } from "../../src/config/recorded.js";
 import { resolveTest } from "../../src/config/resolve-test.js";
-import { listServices, translateCompose } from "../../src/database/compose/compose.js";
-import { findComposeFile } from "../../src/database/compose/compose-file.js";
-import { createDatabase, type DefinedDatabase } from "../../src/database/create-database.js";
-import type { DatabaseDefinition } from "../../src/database/definition.js";
+import { listServices, translateCompose } from "../../src/store/database/compose/compose.js";
+import { findComposeFile } from "../../src/store/database/compose/compose-file.js";
+import { createDatabase, type DefinedDatabase } from "../../src/store/database/create-database.js";
+import type { DatabaseDefinition } from "../../src/store/database/definition.js";
 import { freshDir } from "../cli/kvtest.js";
 import { hideFolders } from "../support/wording.js";
 

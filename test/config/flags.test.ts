@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { parseConfigFile } from "../../src/directory/config-file.js";
-import { WORKLOADS } from "../../src/workload/presets.js";
-import { listMethods } from "../../src/workload/workload.js";
+import { WORKLOADS } from "../../src/core/workload/presets.js";
+import { listMethods } from "../../src/core/workload/workload.js";
+import { parseConfigFile } from "../../src/result/directory/config-file.js";
 import { shortenLists } from "../support/wording.js";
 import { listProblems, planReference } from "./plan-test.js";
 import { addHeader, planStore } from "./store-of.js";

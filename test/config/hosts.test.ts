@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { assert, expect, test } from "vitest";
 import { loadDatabase } from "../../src/config/load.js";
 import { requireResolved } from "../../src/config/resolve-test.js";
-import { describeLacking } from "../../src/database/host-program.js";
-import { selectSuite } from "../../src/gate/select-tests.js";
+import { selectSuite } from "../../src/search/gate/select-tests.js";
+import { describeLacking } from "../../src/store/database/host-program.js";
 import { freshDir } from "../cli/kvtest.js";
 
 function writeSuite(run: string): string {

@@ -1,9 +1,9 @@
 import { expect, test } from "vitest";
 import type * as z from "zod";
 import { normalizeOptions, TEST_OPTIONS } from "../../src/config/options.js";
-import { duration, type Options, parseValue, readMeta, timeRange } from "../../src/option.js";
-import { MODES } from "../../src/reference/modes/modes.js";
-import { WORKLOADS } from "../../src/workload/presets.js";
+import { duration, type Options, parseValue, readMeta, timeRange } from "../../src/core/option.js";
+import { WORKLOADS } from "../../src/core/workload/presets.js";
+import { MODES } from "../../src/store/reference/modes/modes.js";
 import { shortenLists } from "../support/wording.js";
 import { listProblems, planReference } from "./plan-test.js";
 import { planStore } from "./store-of.js";

@@ -6,6 +6,8 @@ import { createPlan } from "../../src/config/choose-plan.js";
 import { normalizeOptions } from "../../src/config/options.js";
 import { resolveTest } from "../../src/config/resolve-test.js";
 import { findStatedFailover } from "../../src/core/database.js";
+import type { GivenOptions } from "../../src/core/option.js";
+import { wrapSchedule } from "../../src/core/plan/written-plan.js";
 import type { ResolvedTest } from "../../src/core/resolved-test.js";
 import type { ParseResult } from "../../src/core/test-spec.js";
 import {
@@ -17,9 +19,7 @@ import {
   measuresFailover,
   type Trial,
 } from "../../src/core/trial.js";
-import type { GivenOptions } from "../../src/option.js";
-import { wrapSchedule } from "../../src/plan/written-plan.js";
-import { createReference, REFERENCE } from "../../src/reference/reference.js";
+import { createReference, REFERENCE } from "../../src/store/reference/reference.js";
 
 function plan(given: object, seed: number): ParseResult<ResolvedTest> {
   const problems: string[] = [];

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { parseConfigFile } from "../../src/directory/config-file.js";
-import { describeProtocol } from "../../src/reference/reference.js";
-import { configureStore } from "../../src/reference/settings.js";
+import { parseConfigFile } from "../../src/result/directory/config-file.js";
+import { describeProtocol } from "../../src/store/reference/reference.js";
+import { configureStore } from "../../src/store/reference/settings.js";
 import { listProblems, planReference } from "./plan-test.js";
 import { addHeader, planStore } from "./store-of.js";
 

@@ -1,5 +1,5 @@
 import type { TestSpec } from "../../src/core/test-spec.js";
-import { configureStore } from "../../src/reference/settings.js";
+import { configureStore } from "../../src/store/reference/settings.js";
 import { planReference } from "./plan-test.js";
 
 /** The protocol and the disks of the reference store under these options of a test. */

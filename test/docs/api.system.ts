@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { uniqBy } from "es-toolkit";
 import ts from "typescript";
 import { expect, test } from "vitest";
-import { databaseDefinition } from "../../src/database/definition-schema.js";
+import { databaseDefinition } from "../../src/store/database/definition-schema.js";
 import { repoRoot } from "../cli/kvtest.js";
 import { formatTable, readPage } from "./pages.js";
 

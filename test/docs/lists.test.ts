@@ -10,12 +10,12 @@ import { createPlan } from "../../src/config/choose-plan.js";
 import { requireDatabase } from "../../src/config/load.js";
 import { withOptions } from "../../src/config/options.js";
 import { requireResolved } from "../../src/config/resolve-test.js";
+import { MIX_MEANINGS } from "../../src/core/plan/mix-meanings.js";
+import { PLANNED_KINDS } from "../../src/core/plan/named-trials.js";
+import { SHARE_NAMES } from "../../src/core/plan/shares.js";
+import { parseWalk } from "../../src/core/plan/walk-text.js";
 import { END_NAMES, RESTART_NAMES, WAY_NAMES } from "../../src/core/walk.js";
-import { SIGNATURE_STEMS } from "../../src/diagnosis/signature.js";
-import { MIX_MEANINGS } from "../../src/plan/mix-meanings.js";
-import { PLANNED_KINDS } from "../../src/plan/named-trials.js";
-import { SHARE_NAMES } from "../../src/plan/shares.js";
-import { parseWalk } from "../../src/plan/walk-text.js";
+import { SIGNATURE_STEMS } from "../../src/result/diagnosis/signature.js";
 import { expectPage, formatTable } from "./pages.js";
 
 const code = (text: string): string => `\`${text}\``;

@@ -2,7 +2,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import { EXCUSES } from "../../checker/run/excuses.js";
-import { ADVICE } from "../../src/diagnosis/advice.js";
+import { ADVICE } from "../../src/result/diagnosis/advice.js";
 import { kvtestHere, repoRoot } from "../cli/kvtest.js";
 import { isShown, listAnchors, listBlocks, listCommands, PAGES, readPage } from "./pages.js";
 

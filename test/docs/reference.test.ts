@@ -8,10 +8,10 @@ import { test } from "vitest";
 import { toKebabCase } from "../../checker/base/text.js";
 import { COMMAND_GROUPS, COMMANDS } from "../../src/cli/commands.js";
 import { FAULT_SETTINGS } from "../../src/config/faults.js";
-import { type Options, readMeta } from "../../src/option.js";
-import { MODE_NAMES, MODES } from "../../src/reference/modes/modes.js";
-import { SHARED_SETTINGS } from "../../src/reference/settings.js";
-import { WORKLOADS } from "../../src/workload/presets.js";
+import { type Options, readMeta } from "../../src/core/option.js";
+import { WORKLOADS } from "../../src/core/workload/presets.js";
+import { MODE_NAMES, MODES } from "../../src/store/reference/modes/modes.js";
+import { SHARED_SETTINGS } from "../../src/store/reference/settings.js";
 import { expectPage, formatTable, type Row } from "./pages.js";
 
 test("the reference has every command and option", async () => {

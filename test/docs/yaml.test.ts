@@ -6,7 +6,7 @@ import { isPlainObject, mergeWith, omit } from "es-toolkit";
 import { expect, test } from "vitest";
 import { parse, stringify } from "yaml";
 import { loadSuite } from "../../src/config/suite.js";
-import { PROTOCOL_NAMES } from "../../src/database/templates/protocols.js";
+import { PROTOCOL_NAMES } from "../../src/store/database/templates/protocols.js";
 import { freshDir } from "../cli/kvtest.js";
 import { listBlocks, PAGES, readPage } from "./pages.js";
 

@@ -25,7 +25,7 @@ const program = freshDir();
 writeFileSync(join(program, "store.cjs"), FORGETFUL_STORE);
 writeFileSync(
   join(program, "node"),
-  `#!/bin/sh\nexec node ${join(repoRoot, "test/maelstrom/nodes/echo.mjs")} --bug\n`,
+  `#!/bin/sh\nexec node ${join(repoRoot, "test/store/maelstrom/nodes/echo.mjs")} --bug\n`,
   { mode: 0o755 },
 );
 

@@ -8,9 +8,9 @@ import { runSweep, runTest, UsageError } from "../../src/index.js";
 import type { FinishedRun } from "../../src/run/result.js";
 import { freshDir, repoRoot } from "../cli/kvtest.js";
 import { HAS_NAMESPACES, kvtestAsUser } from "../cli/ordinary-user.js";
-import { missingFor } from "../database/installed.js";
+import { missingFor } from "../store/database/installed.js";
 
-const store = join(repoRoot, "test/database/fixture/loopback.mjs");
+const store = join(repoRoot, "test/store/database/fixture/loopback.mjs");
 const DEFINITION = {
   name: "loopback",
   start: {

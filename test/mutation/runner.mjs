@@ -13,9 +13,9 @@ import { build } from "esbuild";
 const TEST_FILES = [
   "checker/history/outcome",
   "checker/run/lost-writes",
-  "diagnosis/scorecard",
-  "diagnosis/trial-cells",
-  "diagnosis/trial-table",
+  "result/diagnosis/scorecard",
+  "result/diagnosis/trial-cells",
+  "result/diagnosis/trial-table",
   "checker/run/tested",
   "checker/run/rules",
   "checker/run/proofs",
@@ -27,30 +27,34 @@ const TEST_FILES = [
   "checker/run/run-record",
   "checker/run/slow-services",
   "checker/run/situations",
-  "check/limits",
+  "result/check/limits",
   "checker/judge",
-  "gate/test-result",
+  "search/gate/test-result",
   "run/trial-evidence",
   "checker/budgets",
 ];
 
 const GATE_TESTS = [
-  "gate/test-result",
-  "record/weigh",
-  "record/triggers",
-  "search/evidence",
-  "gate/conclusion",
-  "gate/policy",
-  "gate/with-reruns",
-  "gate/gate-model",
+  "search/gate/test-result",
+  "search/record/weigh",
+  "search/record/triggers",
+  "search/pool/evidence",
+  "search/gate/conclusion",
+  "search/gate/policy",
+  "search/gate/with-reruns",
+  "search/gate/gate-model",
 ];
-const SWEEP_TESTS = ["sweep/policy", "sweep/recommendation", "sweep/sweep-model"];
+const SWEEP_TESTS = [
+  "search/sweep/policy",
+  "search/sweep/recommendation",
+  "search/sweep/sweep-model",
+];
 const RERUN_TESTS = [
-  "rerun/policy",
-  "rerun/confirm",
-  "gate/with-reruns",
-  "rerun/reruns",
-  "rerun/shrink-walks",
+  "search/rerun/policy",
+  "search/rerun/confirm",
+  "search/gate/with-reruns",
+  "search/rerun/reruns",
+  "search/rerun/shrink-walks",
 ];
 
 /**
@@ -59,12 +63,12 @@ const RERUN_TESTS = [
  * nearest tests, and other mutants get none of them.
  */
 const NEAREST_TESTS = {
-  "src/gate/": GATE_TESTS,
-  "src/sweep/": SWEEP_TESTS,
-  "src/rerun/": RERUN_TESTS,
-  "src/record/": [...GATE_TESTS, ...SWEEP_TESTS, "rerun/reruns"],
-  "src/search/": [...GATE_TESTS, ...SWEEP_TESTS, "rerun/reruns"],
-  "src/diagnosis/signature.ts": ["diagnosis/signature", "rerun/reruns"],
+  "src/search/gate/": GATE_TESTS,
+  "src/search/sweep/": SWEEP_TESTS,
+  "src/search/rerun/": RERUN_TESTS,
+  "src/search/record/": [...GATE_TESTS, ...SWEEP_TESTS, "search/rerun/reruns"],
+  "src/search/pool/": [...GATE_TESTS, ...SWEEP_TESTS, "search/rerun/reruns"],
+  "src/result/diagnosis/signature.ts": ["result/diagnosis/signature", "search/rerun/reruns"],
   "src/run/serving.ts": [
     "run/serving",
     "run/recovery-stages",
@@ -107,7 +111,7 @@ const listTestFiles = (mutatedFile) =>
  * This file remembers its results. They would hide its mutants and their coverage, and those of a
  * mutant would fail later tests. So each of its mutants gets new modules, and all of its tests.
  */
-const WITH_CACHE = "src/record/fisher.ts";
+const WITH_CACHE = "src/search/record/fisher.ts";
 
 const BUNDLE = "dist/test/mutation/tests.mjs";
 /** The folders of the simulated runs. Stryker removes its copy of the project, and this with it. */
@@ -178,7 +182,7 @@ class BundledRunner {
     // With a share of the rounds, the long tests run too.
     process.env.ROUNDS ??= "0.05";
     // Stryker's copy is not built, and the page of a sweep needs this file.
-    cpSync("src/report/style.css", "dist/src/report/style.css");
+    cpSync("src/result/report/style.css", "dist/src/result/report/style.css");
     await bundleTests();
     this.#tests = await loadTests("original");
   }

@@ -6,13 +6,13 @@
 import type { Json } from "../../checker/base/json.js";
 import { readRunRecord } from "../../checker/run/run-record.js";
 import { PROBE_PREFIX } from "../../src/core/encoding.js";
+import type { GivenOptions } from "../../src/core/option.js";
+import { wait } from "../../src/core/plan/cast.js";
 import type { Trial } from "../../src/core/trial.js";
-import { type DatabaseClient, DefiniteError } from "../../src/database/database-client.js";
-import { applySteps } from "../../src/database/run-steps.js";
-import type { GivenOptions } from "../../src/option.js";
-import { wait } from "../../src/plan/cast.js";
-import type { Workload } from "../../src/workload/workload.js";
-import { readRecordedHistory } from "../directory/recorded-history.js";
+import type { Workload } from "../../src/core/workload/workload.js";
+import { type DatabaseClient, DefiniteError } from "../../src/store/database/database-client.js";
+import { applySteps } from "../../src/store/database/run-steps.js";
+import { readRecordedHistory } from "../result/directory/recorded-history.js";
 import { type Circumstances, type Library, runService, sleep } from "./virtual-service.js";
 
 /** The phases of a run: a trial, the recovery and the read-back after it, and the last read-back. */

@@ -3,7 +3,7 @@
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import { WORKLOADS } from "../../src/workload/presets.js";
+import { WORKLOADS } from "../../src/core/workload/presets.js";
 import { repoRoot } from "../cli/kvtest.js";
 import { oneIn } from "../support/long-tests.js";
 import { createLyingStore } from "./lying-store.js";

@@ -1,7 +1,7 @@
 /** Replicas that do not agree in the end, and their twins that do. */
 
 import { describe, expect, test } from "vitest";
-import type { TrialTable } from "../../src/diagnosis/trial-table.js";
+import type { TrialTable } from "../../src/result/diagnosis/trial-table.js";
 import { ISOLATE, runTest } from "./broken-stores.js";
 
 const KILL_ALL = 'run: { time-limit: 4s, faults: "at 2s kill n1,n2,n3 for 0.5s" }';

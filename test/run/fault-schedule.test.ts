@@ -2,8 +2,8 @@ import { expect, test } from "vitest";
 import { readSchedule } from "../../nemesis/index.js";
 import { findUnsupportedFaults } from "../../src/config/choose-plan.js";
 import { planReference } from "../config/plan-test.js";
-import { planStore } from "../plan/plan-store.js";
-import { simulateEvents } from "../reference/simulate.js";
+import { planStore } from "../core/plan/plan-store.js";
+import { simulateEvents } from "../store/reference/simulate.js";
 import { shortenLists } from "../support/wording.js";
 
 /** The reasons why this mode does not support the faults. */

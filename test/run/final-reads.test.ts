@@ -3,9 +3,9 @@
 import { expect, test } from "vitest";
 import type { Json } from "../../checker/base/json.js";
 import type { History } from "../../checker/history/operation.js";
+import type { Workload } from "../../src/core/workload/workload.js";
 import { type DatabaseClient, gen } from "../../src/index.js";
-import type { Workload } from "../../src/workload/workload.js";
-import { readRecordedHistory } from "../directory/recorded-history.js";
+import { readRecordedHistory } from "../result/directory/recorded-history.js";
 import {
   CALM,
   LIMIT_S,

@@ -8,16 +8,16 @@ import type { HistoryEvent } from "../../checker/history/event.js";
 import { pairEvents } from "../../checker/history/pair.js";
 import { judgeHistory, type RunVerdict } from "../../checker/judge.js";
 import { FAULT_KINDS, type Fault, type System } from "../../nemesis/index.js";
-import { createJudgeOptions } from "../../src/check/judge-options.js";
 import { createPlan } from "../../src/config/choose-plan.js";
 import type { TestCluster } from "../../src/core/test-cluster.js";
-import { HistoryWriter } from "../../src/directory/history-writer.js";
-import { describeClients } from "../../src/reference/reference.js";
-import { SimulatedCluster } from "../../src/reference/simulated-cluster.js";
+import { createJudgeOptions } from "../../src/result/check/judge-options.js";
+import { HistoryWriter } from "../../src/result/directory/history-writer.js";
 import { runTrials } from "../../src/run/run-trials.js";
+import { describeClients } from "../../src/store/reference/reference.js";
+import { SimulatedCluster } from "../../src/store/reference/simulated-cluster.js";
 import { planReference, withFaults } from "../config/plan-test.js";
 import { createNoOpSystem, FAULTS, nodes } from "../nemesis/no-op-system.js";
-import { storeOf } from "../reference/simulate.js";
+import { storeOf } from "../store/reference/simulate.js";
 import { leaveAlone } from "./in-memory.js";
 
 /** Runs two simulated nodes with one fault, which is injected into `system` if given. */

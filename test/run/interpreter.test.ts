@@ -3,14 +3,14 @@ import { join } from "node:path";
 import { afterEach, expect, test } from "vitest";
 import type { HistoryEvent, OpEvent } from "../../checker/history/event.js";
 import type { Client, Completion } from "../../src/core/client.js";
-import { HistoryWriter } from "../../src/directory/history-writer.js";
-import { ClientThreads, interpret } from "../../src/run/interpreter.js";
 import type {
   Generator,
   GeneratorContext,
   GeneratorStep,
   Invocation,
-} from "../../src/workload/generator.js";
+} from "../../src/core/workload/generator.js";
+import { HistoryWriter } from "../../src/result/directory/history-writer.js";
+import { ClientThreads, interpret } from "../../src/run/interpreter.js";
 import { freshDir } from "../cli/kvtest.js";
 
 let journal: HistoryWriter | null = null;

@@ -7,7 +7,7 @@ import { readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { Time } from "../../nemesis/time.js";
-import { type DatabaseClient, DefiniteError } from "../../src/database/definition.js";
+import { type DatabaseClient, DefiniteError } from "../../src/store/database/definition.js";
 import { longTest, oneIn } from "../support/long-tests.js";
 import { expectStatus } from "../support/wording.js";
 import { type Library, runService, sleep } from "./virtual-service.js";

@@ -5,8 +5,8 @@ import { expect, test } from "vitest";
 import type { Json } from "../../checker/base/json.js";
 import { type MicroOp, runMicroOp } from "../../checker/base/micro-op.js";
 import type { OpEvent } from "../../checker/history/event.js";
+import { workloads } from "../../src/core/workload/presets.js";
 import { Ledger } from "../../src/run/ledger.js";
-import { workloads } from "../../src/workload/presets.js";
 import { chooseSeed, rounds } from "../support/rounds.js";
 
 /**

@@ -1,8 +1,8 @@
 /** A store for every workload, in virtual time. It is correct, except in one kind of answer. */
 
 import type { Json } from "../../checker/history/event.js";
-import { type DatabaseClient, DefiniteError } from "../../src/database/database-client.js";
-import { applySteps } from "../../src/database/run-steps.js";
+import { type DatabaseClient, DefiniteError } from "../../src/store/database/database-client.js";
+import { applySteps } from "../../src/store/database/run-steps.js";
 import { type Library, sleep } from "./virtual-service.js";
 
 /** The smoke test and the baseline are over by then. */

@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 import type { Json } from "../../checker/base/json.js";
 import { findDetails } from "../../checker/checks.js";
-import { wait } from "../../src/plan/cast.js";
+import { wait } from "../../src/core/plan/cast.js";
 import { type Library, runService } from "./virtual-service.js";
 
 /** Only the keys that kvtest writes for itself reach n3. */

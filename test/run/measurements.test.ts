@@ -7,7 +7,7 @@ import { findDetails } from "../../checker/checks.js";
 import type { RunVerdict } from "../../checker/judge.js";
 import { freshDir, kvtestHere, repoRoot } from "../cli/kvtest.js";
 import { planReference } from "../config/plan-test.js";
-import { storeOf } from "../reference/simulate.js";
+import { storeOf } from "../store/reference/simulate.js";
 import { longTest, oneIn } from "../support/long-tests.js";
 
 const dir = freshDir();

@@ -1,8 +1,8 @@
 /** The requests of a walk stay open after their timeout. The store runs in virtual time. */
 
 import { expect, test } from "vitest";
+import { NO_LOAD, wait } from "../../src/core/plan/cast.js";
 import type { Instruction, Trial } from "../../src/core/trial.js";
-import { NO_LOAD, wait } from "../../src/plan/cast.js";
 import { type AilingStore, runAilingStore, SILENCE } from "./ailing-store.js";
 
 const send = (request: "read-latest" | "write-new", node: string, count = 1): Instruction => ({

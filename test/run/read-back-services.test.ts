@@ -5,12 +5,12 @@
 
 import { expect, test } from "vitest";
 import type { Json } from "../../checker/history/event.js";
+import { wait } from "../../src/core/plan/cast.js";
 import type { Trial } from "../../src/core/trial.js";
-import type { DatabaseClient } from "../../src/database/definition.js";
-import { LOST, scoreVerdict } from "../../src/diagnosis/scorecard.js";
-import { listTableCells } from "../../src/diagnosis/trial-table.js";
-import { wait } from "../../src/plan/cast.js";
-import { readRecordedHistory } from "../directory/recorded-history.js";
+import { LOST, scoreVerdict } from "../../src/result/diagnosis/scorecard.js";
+import { listTableCells } from "../../src/result/diagnosis/trial-table.js";
+import type { DatabaseClient } from "../../src/store/database/definition.js";
+import { readRecordedHistory } from "../result/directory/recorded-history.js";
 import { longTest } from "../support/long-tests.js";
 import { hideNumbers } from "../support/wording.js";
 import { type Library, runService, sleep } from "./virtual-service.js";

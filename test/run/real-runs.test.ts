@@ -28,7 +28,7 @@ oneIn(3).each([
   ["an HTTP store", "--db notes.yaml --nodes 1"],
   [
     "a Maelstrom node",
-    `--db maelstrom:${join(repoRoot, "test/maelstrom/nodes/echo.mjs")} --workload echo --nodes 1`,
+    `--db maelstrom:${join(repoRoot, "test/store/maelstrom/nodes/echo.mjs")} --workload echo --nodes 1`,
   ],
 ])(
   "%s is valid after 200 operations, long before the time limit, and kvtest logs what it did",

@@ -2,9 +2,9 @@
 
 import { expect, test } from "vitest";
 import { readRunRecord } from "../../checker/run/run-record.js";
-import { inject, REVERT_ALL, wait } from "../../src/plan/cast.js";
+import { inject, REVERT_ALL, wait } from "../../src/core/plan/cast.js";
 import { computeRecoveryLimit, type RecoveryFacts } from "../../src/run/wait-for.js";
-import { readRecordedHistory } from "../directory/recorded-history.js";
+import { readRecordedHistory } from "../result/directory/recorded-history.js";
 import { longTest } from "../support/long-tests.js";
 import { CALM, runAilingStore } from "./ailing-store.js";
 import { type Mirror, runMirror } from "./virtual-mirror.js";

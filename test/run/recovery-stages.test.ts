@@ -1,8 +1,8 @@
 /** What must be back before the next trial begins. The store runs in virtual time. */
 
 import { expect, test } from "vitest";
+import type { Workload } from "../../src/core/workload/workload.js";
 import { type DatabaseClient, gen } from "../../src/index.js";
-import type { Workload } from "../../src/workload/workload.js";
 import {
   type AilingStore,
   CALM,

@@ -1,9 +1,9 @@
 /** Every kind of operation must be served again after a trial. The store runs in virtual time. */
 
 import { expect } from "vitest";
+import { wait } from "../../src/core/plan/cast.js";
 import type { Trial } from "../../src/core/trial.js";
-import { type DatabaseClient, DefiniteError } from "../../src/database/database-client.js";
-import { wait } from "../../src/plan/cast.js";
+import { type DatabaseClient, DefiniteError } from "../../src/store/database/database-client.js";
 import { longTest } from "../support/long-tests.js";
 import { createLyingStore } from "./lying-store.js";
 import { type Library, runService } from "./virtual-service.js";

@@ -7,7 +7,7 @@ import { hasFailedOver, listOutages } from "../../checker/run/outages.js";
 import { freshDir, repoRoot } from "../cli/kvtest.js";
 import { HAS_NAMESPACES } from "../cli/ordinary-user.js";
 import { askKvtest } from "../cli/resident.js";
-import { readRecordedHistory } from "../directory/recorded-history.js";
+import { readRecordedHistory } from "../result/directory/recorded-history.js";
 
 test.runIf(HAS_NAMESPACES)(
   "Redis Cluster loses writes when a replica takes over from a primary that is cut off",

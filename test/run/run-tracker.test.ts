@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import type { HistoryEvent } from "../../checker/history/event.js";
 import type { HealthyService } from "../../checker/run/run-record.js";
+import { workloads } from "../../src/core/workload/presets.js";
 import { RunTracker } from "../../src/run/run-tracker.js";
-import { workloads } from "../../src/workload/presets.js";
 
 test.each([
   ["is redirected to a node", true, { node: "n2", redirectedTo: "n1" }],

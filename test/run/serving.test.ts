@@ -1,8 +1,8 @@
 /** Which failures accuse a store of not serving, and which do not. The store runs in virtual time. */
 
 import { expect, test } from "vitest";
+import { inject, wait } from "../../src/core/plan/cast.js";
 import type { Trial } from "../../src/core/trial.js";
-import { inject, wait } from "../../src/plan/cast.js";
 import { longTest } from "../support/long-tests.js";
 import {
   type AilingStore,

@@ -3,10 +3,10 @@
 import { expect, test } from "vitest";
 import type { Json } from "../../checker/base/json.js";
 import type { NodeExit } from "../../checker/run/run-record.js";
+import { inject, REVERT_ALL, wait } from "../../src/core/plan/cast.js";
 import type { Trial } from "../../src/core/trial.js";
-import { selectUnaccepted } from "../../src/diagnosis/known-entries.js";
-import { inject, REVERT_ALL, wait } from "../../src/plan/cast.js";
-import { readRecordedHistory } from "../directory/recorded-history.js";
+import { selectUnaccepted } from "../../src/result/diagnosis/known-entries.js";
+import { readRecordedHistory } from "../result/directory/recorded-history.js";
 import { CALM, WALK } from "./ailing-store.js";
 import { type Mirror, runMirror } from "./virtual-mirror.js";
 import { type Library, runService } from "./virtual-service.js";

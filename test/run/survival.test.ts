@@ -5,12 +5,12 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 import type { Json } from "../../checker/base/json.js";
 import type { Target } from "../../nemesis/system.js";
+import { createCast } from "../../src/core/plan/cast.js";
+import { buildTakeovers } from "../../src/core/plan/mixes.js";
+import { drawTrial } from "../../src/core/plan/shares.js";
 import type { TrialReport } from "../../src/core/trial.js";
-import { createCast } from "../../src/plan/cast.js";
-import { buildTakeovers } from "../../src/plan/mixes.js";
-import { drawTrial } from "../../src/plan/shares.js";
 import { freshDir } from "../cli/kvtest.js";
-import { defineStore, plan } from "../sweep/play-sweep.js";
+import { defineStore, plan } from "../search/sweep/play-sweep.js";
 import { type Library, runService } from "./virtual-service.js";
 
 const NODES = ["n1", "n2", "n3"];

@@ -8,11 +8,11 @@ import { findFailoverMs, hasFailedOver, listOutages } from "../../checker/run/ou
 import { listTrials } from "../../checker/run/run-record.js";
 import { countSituations } from "../../checker/run/situations.js";
 import { sleep } from "../../nemesis/timeout.js";
-import { createJudgeOptions } from "../../src/check/judge-options.js";
-import { diagnose } from "../../src/diagnosis/violations.js";
+import { createJudgeOptions } from "../../src/result/check/judge-options.js";
+import { diagnose } from "../../src/result/diagnosis/violations.js";
 import { PROBE_KEYS } from "../../src/run/prober.js";
 import { planReference } from "../config/plan-test.js";
-import { type SimulationSettings, simulateEvents } from "../reference/simulate.js";
+import { type SimulationSettings, simulateEvents } from "../store/reference/simulate.js";
 import { longTest } from "../support/long-tests.js";
 import { runInMemory } from "./in-memory.js";
 

@@ -5,13 +5,19 @@ import { isOpEvent } from "../../checker/history/event.js";
 import { pairEvents } from "../../checker/history/pair.js";
 import { judgeHistory } from "../../checker/judge.js";
 import { findFailoverMs, hasFailedOver, listOutages } from "../../checker/run/outages.js";
-import { createJudgeOptions } from "../../src/check/judge-options.js";
 import { overrideClient } from "../../src/core/client.js";
+import {
+  awaitWrites,
+  inject,
+  injectAfterWrite,
+  REVERT_ALL,
+  wait,
+} from "../../src/core/plan/cast.js";
+import { createNumbering } from "../../src/core/plan/written-plan.js";
 import type { Instruction, Load, Trial } from "../../src/core/trial.js";
-import { awaitWrites, inject, injectAfterWrite, REVERT_ALL, wait } from "../../src/plan/cast.js";
-import { createNumbering } from "../../src/plan/written-plan.js";
+import { createJudgeOptions } from "../../src/result/check/judge-options.js";
 import { planReference } from "../config/plan-test.js";
-import { type SimulationSettings, simulateEvents } from "../reference/simulate.js";
+import { type SimulationSettings, simulateEvents } from "../store/reference/simulate.js";
 
 // With sessions, a client sends nothing while it waits for a reply.
 const SMALL = {

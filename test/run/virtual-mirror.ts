@@ -7,9 +7,9 @@ import type { Json, JsonObject } from "../../checker/base/json.js";
 import { nodeReturn } from "../../checker/run/run-record.js";
 import type { System, Target, Version } from "../../nemesis/system.js";
 import type { Time } from "../../nemesis/time.js";
+import type { GivenOptions } from "../../src/core/option.js";
 import type { Trial } from "../../src/core/trial.js";
-import type { GivenOptions } from "../../src/option.js";
-import { readRecordedHistory } from "../directory/recorded-history.js";
+import { readRecordedHistory } from "../result/directory/recorded-history.js";
 import { type Circumstances, runService } from "./virtual-service.js";
 
 export interface Mirror {

@@ -6,8 +6,8 @@
 import type { Json } from "../../checker/base/json.js";
 import type { Target } from "../../nemesis/system.js";
 import { PROBE_PREFIX } from "../../src/core/encoding.js";
-import type { DatabaseClient } from "../../src/database/database-client.js";
-import { MIXES } from "../../src/plan/mixes.js";
+import { MIXES } from "../../src/core/plan/mixes.js";
+import type { DatabaseClient } from "../../src/store/database/database-client.js";
 import { type Library, runService } from "./virtual-service.js";
 
 export const VIRTUAL_DEFECTS = [

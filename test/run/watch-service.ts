@@ -2,7 +2,7 @@
 
 import type { Json } from "../../checker/history/event.js";
 import type { Time } from "../../nemesis/time.js";
-import { type DatabaseClient, DefiniteError } from "../../src/database/database-client.js";
+import { type DatabaseClient, DefiniteError } from "../../src/store/database/database-client.js";
 import { sleep } from "./virtual-service.js";
 
 /** Opens a client, which takes its timers from `time`. */

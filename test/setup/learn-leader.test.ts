@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
 import type { StatusFields } from "../../nemesis/system.js";
-import type { DatabaseDefinition } from "../../src/database/definition.js";
 import { learnLeader } from "../../src/setup/init/learn-leader.js";
 import { readStatusRequest } from "../../src/setup/init/operators.js";
+import type { DatabaseDefinition } from "../../src/store/database/definition.js";
 
 type Describe = (node: string, leader: string) => StatusFields;
 

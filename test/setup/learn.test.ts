@@ -1,10 +1,10 @@
 import { expect, test } from "vitest";
-import type { DatabaseDefinition } from "../../src/database/definition.js";
-import type { ReachableCluster } from "../../src/database/reachable-cluster.js";
-import { inspectCluster } from "../../src/database/smoke-test/check-definition.js";
 import { learnReplies } from "../../src/setup/init/learn.js";
-import { serveInMemory } from "../database/http-store.js";
+import type { DatabaseDefinition } from "../../src/store/database/definition.js";
+import type { ReachableCluster } from "../../src/store/database/reachable-cluster.js";
+import { inspectCluster } from "../../src/store/database/smoke-test/check-definition.js";
 import { VirtualTime } from "../nemesis/virtual-time.js";
+import { serveInMemory } from "../store/database/http-store.js";
 
 /**
  * Only n2 stores writes. Both nodes answer them with status 200, and reads from the same data. If

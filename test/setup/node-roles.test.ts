@@ -1,7 +1,4 @@
 import { expect, test } from "vitest";
-import type { DatabaseDefinition } from "../../src/database/definition.js";
-import type { ReachableCluster } from "../../src/database/reachable-cluster.js";
-import { inspectCluster } from "../../src/database/smoke-test/check-definition.js";
 import {
   chooseNodes,
   describeAnswers,
@@ -9,8 +6,11 @@ import {
   listAnswers,
   type NodeAnswers,
 } from "../../src/setup/init/node-roles.js";
-import { type Reply, type Request, serveInMemory } from "../database/http-store.js";
+import type { DatabaseDefinition } from "../../src/store/database/definition.js";
+import type { ReachableCluster } from "../../src/store/database/reachable-cluster.js";
+import { inspectCluster } from "../../src/store/database/smoke-test/check-definition.js";
 import { VirtualTime } from "../nemesis/virtual-time.js";
+import { type Reply, type Request, serveInMemory } from "../store/database/http-store.js";
 
 const DEFINITION = { name: "db", http: { read: { path: "/{key}" }, write: { path: "/{key}" } } };
 

@@ -22,25 +22,25 @@ import { parse } from "yaml";
 import { EDGE_CASE_NAMES } from "../../checker/edge-cases.js";
 import { findExecutable } from "../../nemesis/host/run-program.js";
 import { REAL_TIME } from "../../nemesis/time.js";
+import { readCommands } from "../../src/setup/init/commands.js";
+import type { Pasted } from "../../src/setup/init/curl.js";
+import { learnReplies } from "../../src/setup/init/learn.js";
 import {
   createDatabaseClient,
   type DatabaseDefinition,
   DefiniteError,
-} from "../../src/database/definition.js";
-import { parseDefinition } from "../../src/database/definition-schema.js";
-import { findEndpoint, type ReachableCluster } from "../../src/database/reachable-cluster.js";
-import { inspectCluster } from "../../src/database/smoke-test/check-definition.js";
-import { loadTls } from "../../src/database/tls.js";
-import { readCommands } from "../../src/setup/init/commands.js";
-import type { Pasted } from "../../src/setup/init/curl.js";
-import { learnReplies } from "../../src/setup/init/learn.js";
+} from "../../src/store/database/definition.js";
+import { parseDefinition } from "../../src/store/database/definition-schema.js";
+import { findEndpoint, type ReachableCluster } from "../../src/store/database/reachable-cluster.js";
+import { inspectCluster } from "../../src/store/database/smoke-test/check-definition.js";
+import { loadTls } from "../../src/store/database/tls.js";
 import { freshDir, repoRoot } from "../cli/kvtest.js";
 import { askKvtest } from "../cli/resident.js";
-import { createCertificates } from "../database/certificates.js";
-import { serve } from "../database/http-store.js";
+import { createCertificates } from "../store/database/certificates.js";
+import { serve } from "../store/database/http-store.js";
 import { repeatIfBusy } from "../support/repeat-if-busy.js";
 
-const cwd = join(repoRoot, "test/database/fixture");
+const cwd = join(repoRoot, "test/store/database/fixture");
 const certificates = await createCertificates();
 const { signal } = new AbortController();
 

@@ -1,8 +1,8 @@
 import { expect, test } from "vitest";
-import type { DatabaseDefinition } from "../../src/database/definition.js";
-import { expandDefinition } from "../../src/database/node-definitions.js";
 import { readCommands } from "../../src/setup/init/commands.js";
 import { listAllQuorums, proposeSweep } from "../../src/setup/init/propose-sweep.js";
+import type { DatabaseDefinition } from "../../src/store/database/definition.js";
+import { expandDefinition } from "../../src/store/database/node-definitions.js";
 
 /** The texts that the templates of two pasted commands send. */
 function mark(write: string, read: string): readonly string[] {

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
-import { TCP } from "../../src/database/templates/tcp.js";
 import { readCommands } from "../../src/setup/init/commands.js";
 import { readCurlLines } from "../../src/setup/init/curl.js";
+import { TCP } from "../../src/store/database/templates/tcp.js";
 
 const BY_PATH = { path: "/kv/{key}" };
 

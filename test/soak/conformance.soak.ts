@@ -1,8 +1,8 @@
 /** The promises of every protocol mode, over many seeds: `npm run soak -- conformance`. */
 
 import { expect, test } from "vitest";
-import { PROMISES } from "../reference/server/modes.js";
-import { firstWithout } from "../reference/server/protocol/simulated.js";
+import { PROMISES } from "../store/reference/server/modes.js";
+import { firstWithout } from "../store/reference/server/protocol/simulated.js";
 import { rounds } from "../support/rounds.js";
 
 for (const { mode, simulated, properties } of PROMISES) {

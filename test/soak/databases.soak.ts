@@ -4,9 +4,9 @@
  */
 
 import { describe, expect, test } from "vitest";
-import { DATABASES } from "../../src/database/known/catalogue.js";
-import { missingFor } from "../database/installed.js";
-import { runDatabase } from "../database/run-database.js";
+import { DATABASES } from "../../src/store/database/known/catalogue.js";
+import { missingFor } from "../store/database/installed.js";
+import { runDatabase } from "../store/database/run-database.js";
 import { expectFoundInMost, isInvalid } from "../support/measure-rate.js";
 import { repeatIfBusy } from "../support/repeat-if-busy.js";
 

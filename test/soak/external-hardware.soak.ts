@@ -33,7 +33,7 @@ interface ProjectOptions {
 /** Creates a suite with one test of notebook.py on one node. */
 function project({ hardware, flags = [], run }: ProjectOptions): string {
   const dir = freshDir();
-  copyFileSync(join(repoRoot, "test/gate/fixture/notebook.py"), join(dir, "notebook.py"));
+  copyFileSync(join(repoRoot, "test/search/gate/fixture/notebook.py"), join(dir, "notebook.py"));
   const database = {
     name: "notebook",
     start: {

@@ -96,7 +96,7 @@ test("etcd and a custom database run on hosts", async () => {
       "10",
       ...flags,
     );
-  const ledger = "test/database/fixture/ledger.ts";
+  const ledger = "test/store/database/fixture/ledger.ts";
   for (const test of [
     async (seed: number) =>
       on(hosts.names, "--db", "etcd", "--nemesis", "partition,kill", "--seed", `${seed}`),

@@ -8,7 +8,7 @@ import { existsSync, readdirSync } from "node:fs";
 import { join } from "node:path";
 import { afterAll, beforeAll, expect, test } from "vitest";
 import { freshDir, kvtest, until } from "../cli/kvtest.js";
-import { runDatabase } from "../database/run-database.js";
+import { runDatabase } from "../store/database/run-database.js";
 import { repeatIfBusy } from "../support/repeat-if-busy.js";
 
 const IMAGE = "localhost/kvtest-postgres:1";

@@ -5,14 +5,14 @@
 
 import { expect, test } from "vitest";
 import type { TransactionWorkload } from "../../checker/history/transaction-columns.js";
-import { limit } from "../../src/workload/bounds.js";
-import { WORKLOADS as PRESETS } from "../../src/workload/presets.js";
+import { limit } from "../../src/core/workload/bounds.js";
+import { WORKLOADS as PRESETS } from "../../src/core/workload/presets.js";
 import { compareWithAxioms } from "../checker/isolation/decisions.js";
 import { smallEvents } from "../checker/isolation/random-history.js";
+import { simulateHistory } from "../core/workload/simulate-generator.js";
+import { type TxnAnomaly, transactionalStore } from "../core/workload/transactional-store.js";
 import { between, drawn } from "../support/drawn.js";
 import { rounds } from "../support/rounds.js";
-import { simulateHistory } from "../workload/simulate-generator.js";
-import { type TxnAnomaly, transactionalStore } from "../workload/transactional-store.js";
 
 const WORKLOADS = ["list-append", "rw-register"] as const;
 

@@ -1,6 +1,6 @@
 /** Every example node for Maelstrom, in JavaScript and in Python. */
 
-import { testExamples } from "../maelstrom/examples.js";
+import { testExamples } from "../store/maelstrom/examples.js";
 
 testExamples("mjs");
 testExamples("py");

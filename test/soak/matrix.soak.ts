@@ -9,16 +9,16 @@ import { expect, test } from "vitest";
 import type { RunVerdict } from "../../checker/index.js";
 import { toOptions } from "../../src/config/axes.js";
 import { formatOptions } from "../../src/config/options.js";
-import { readHistoryFile } from "../../src/directory/history-file.js";
-import { MATRIX_FAULTS } from "../../src/reference/modes/promises.js";
+import { readHistoryFile } from "../../src/result/directory/history-file.js";
+import { MATRIX_FAULTS } from "../../src/store/reference/modes/promises.js";
 import { freshDir, kvtestHere } from "../cli/kvtest.js";
 import {
   findProperties,
   isAnyViolated,
   type MatrixOutcome,
-} from "../reference/server/matrix/outcome.js";
-import { COMMON_FLAGS, MATRIX_ROWS, toSetting } from "../reference/server/matrix/rows.js";
-import { buildMatrix, formatMatrixMarkdown } from "../reference/server/matrix/table.js";
+} from "../store/reference/server/matrix/outcome.js";
+import { COMMON_FLAGS, MATRIX_ROWS, toSetting } from "../store/reference/server/matrix/rows.js";
+import { buildMatrix, formatMatrixMarkdown } from "../store/reference/server/matrix/table.js";
 import { rounds } from "../support/rounds.js";
 
 const { REAL, ROW = "" } = process.env;

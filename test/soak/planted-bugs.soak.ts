@@ -7,7 +7,7 @@ import { execa } from "execa";
 import { expect, test } from "vitest";
 import { freshDir, kvtest, program } from "../cli/kvtest.js";
 import { listDrawnClusters } from "../cli/suite-results.js";
-import { ALL_BUGS, buildKvtest } from "../reference/server/hunt/variants.js";
+import { ALL_BUGS, buildKvtest } from "../store/reference/server/hunt/variants.js";
 import { rounds } from "../support/rounds.js";
 
 /**

@@ -3,11 +3,16 @@
 import { expect, test } from "vitest";
 import type { RunVerdict } from "../../checker/judge.js";
 import { freshDir, kvtest, listProcesses } from "../cli/kvtest.js";
-import { createBugHunt, huntBug, huntWithSeed, withoutBug } from "../reference/server/hunt/hunt.js";
-import { ALL_BUGS } from "../reference/server/hunt/variants.js";
-import { killAll } from "../reference/server/kill-all.js";
-import { raftConfig } from "../reference/server/protocol/single-node.js";
-import { RealCluster } from "../reference/server/real-node.js";
+import {
+  createBugHunt,
+  huntBug,
+  huntWithSeed,
+  withoutBug,
+} from "../store/reference/server/hunt/hunt.js";
+import { ALL_BUGS } from "../store/reference/server/hunt/variants.js";
+import { killAll } from "../store/reference/server/kill-all.js";
+import { raftConfig } from "../store/reference/server/protocol/single-node.js";
+import { RealCluster } from "../store/reference/server/real-node.js";
 import { rounds } from "../support/rounds.js";
 
 for (const bug of ALL_BUGS.filter(({ mode }) => mode === "raft" || mode === "leader")) {

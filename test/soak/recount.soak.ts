@@ -1,5 +1,5 @@
 import { expect, test } from "vitest";
-import { recountRun, recountSimulatedRuns } from "../report/recount-runs.js";
+import { recountRun, recountSimulatedRuns } from "../result/report/recount-runs.js";
 import { chooseSeed, rounds } from "../support/rounds.js";
 
 test("a recount agrees with the figures and explanations of simulated runs", async () => {

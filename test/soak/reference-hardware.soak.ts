@@ -5,7 +5,10 @@ import { afterEach, expect, test } from "vitest";
 import type { Fault } from "../../nemesis/fault.js";
 import { createInjector, type Injector } from "../../nemesis/inject/injector.js";
 import type { Damage, DiskFailure, InjectionResult } from "../../nemesis/system.js";
-import { type ReferenceCluster, startReferenceCluster } from "../../src/reference/start-cluster.js";
+import {
+  type ReferenceCluster,
+  startReferenceCluster,
+} from "../../src/store/reference/start-cluster.js";
 
 const started: { cluster: ReferenceCluster; dir: string }[] = [];
 afterEach(async () => {

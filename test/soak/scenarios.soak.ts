@@ -1,6 +1,6 @@
 /** Every scenario has its expected result. */
 
-import { SCENARIOS } from "../../src/reference/shell/scenarios.js";
-import { testScenarios } from "../reference/shell/play-scenarios.js";
+import { SCENARIOS } from "../../src/store/reference/shell/scenarios.js";
+import { testScenarios } from "../store/reference/shell/play-scenarios.js";
 
 testScenarios(SCENARIOS);

@@ -3,7 +3,7 @@
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { expect, test } from "vitest";
-import type { SweepReport } from "../../src/sweep/report.js";
+import type { SweepReport } from "../../src/search/sweep/report.js";
 import { freshDir, kvtest } from "../cli/kvtest.js";
 
 type SweepOutput = SweepReport & { readonly dir: string };

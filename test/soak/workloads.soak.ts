@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 import { checkerForWorkload, type RunVerdict } from "../../checker/judge.js";
-import { WORKLOADS } from "../../src/workload/presets.js";
+import { WORKLOADS } from "../../src/core/workload/presets.js";
 import { type CommandResult, freshDir, kvtest, listProcesses } from "../cli/kvtest.js";
 import { expectFoundInMost, isInvalid } from "../support/measure-rate.js";
 import { repeatIfBusy } from "../support/repeat-if-busy.js";

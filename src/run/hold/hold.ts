@@ -10,14 +10,14 @@ import { type History, isDump, isProbe } from "../../../checker/history/operatio
 import { type JudgeOptions, judgeBeginning, judgeHistory } from "../../../checker/judge.js";
 import { readRunRecord } from "../../../checker/run/run-record.js";
 import type { Time } from "../../../nemesis/index.js";
-import { listProvenSymptoms } from "../../check/proven.js";
 import { overrideClient } from "../../core/client.js";
 import type { ClusterClients } from "../../core/database.js";
 import type { Attend, HoldOrder, HoldStop } from "../../core/hold.js";
 import type { Trial } from "../../core/trial.js";
-import { nameSignature } from "../../diagnosis/signature.js";
-import { formatStory, tellStory } from "../../diagnosis/story-text.js";
-import { diagnose } from "../../diagnosis/violations.js";
+import { listProvenSymptoms } from "../../result/check/proven.js";
+import { nameSignature } from "../../result/diagnosis/signature.js";
+import { formatStory, tellStory } from "../../result/diagnosis/story-text.js";
+import { diagnose } from "../../result/diagnosis/violations.js";
 import type { EndableFaults, Run, RunHold } from "../run-context.js";
 import { ManualControl } from "./manual-control.js";
 import { describeEnding, describeOperation, describeStep } from "./steps.js";

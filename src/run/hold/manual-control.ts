@@ -17,7 +17,7 @@ import type { Client } from "../../core/client.js";
 import type { ClusterClients } from "../../core/database.js";
 import type { ClusterOrder, HeldFault, HoldAnswer, HoldRequest } from "../../core/hold.js";
 import { hideSecrets } from "../../core/secrets.js";
-import { describeRecordedFault } from "../../diagnosis/fault-text.js";
+import { describeRecordedFault } from "../../result/diagnosis/fault-text.js";
 import type { EndableFaults, Run } from "../run-context.js";
 import { askStatus } from "../status-watch.js";
 import { findStartLimit } from "../wait-for.js";

@@ -3,9 +3,9 @@
 import type { OpEvent } from "../../../checker/history/event.js";
 import { shorten } from "../../core/exchange-text.js";
 import type { HeldFault } from "../../core/hold.js";
+import { formatStep } from "../../core/plan/walk-text.js";
 import type { Trial } from "../../core/trial.js";
-import { describeFault } from "../../diagnosis/fault-text.js";
-import { formatStep } from "../../plan/walk-text.js";
+import { describeFault } from "../../result/diagnosis/fault-text.js";
 
 /**
  * Describes the step that begins at this position of a trial, or returns null if none does. A trial that is

@@ -34,8 +34,8 @@ import {
 } from "../../cluster/installed-program.js";
 import { describeFix, installFromNpm, installHere } from "../../cluster/packages.js";
 import { findObstacle, type Obstacle } from "../../cluster/private-network.js";
-import type { KnownDatabase } from "../../database/known/built-in.js";
-import { DATABASES } from "../../database/known/catalogue.js";
+import type { KnownDatabase } from "../../store/database/known/built-in.js";
+import { DATABASES } from "../../store/database/known/catalogue.js";
 
 export interface EnvironmentCheck {
   readonly name: string;

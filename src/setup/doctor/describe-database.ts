@@ -3,10 +3,10 @@
 import { readVersion } from "../../cluster/installed-program.js";
 import { listMissing } from "../../cluster/packages.js";
 import { listWorkloads } from "../../config/resolve-test.js";
-import { type DatabaseDefinition, listOperations } from "../../database/definition.js";
-import type { KnownDatabase } from "../../database/known/built-in.js";
-import { readMeta } from "../../option.js";
-import { WORKLOADS } from "../../workload/presets.js";
+import { readMeta } from "../../core/option.js";
+import { WORKLOADS } from "../../core/workload/presets.js";
+import { type DatabaseDefinition, listOperations } from "../../store/database/definition.js";
+import type { KnownDatabase } from "../../store/database/known/built-in.js";
 
 /**
  * Describes a database: its version on this machine, its workloads, its promises, its settings, and

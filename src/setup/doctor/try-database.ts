@@ -13,16 +13,16 @@ import { completeObserver } from "../../core/observer.js";
 import type { ResolvedTest } from "../../core/resolved-test.js";
 import { NO_NEEDS } from "../../core/trial.js";
 import { UsageError } from "../../core/usage-error.js";
-import type { DefinedDatabase } from "../../database/create-database.js";
-import type { DatabaseDefinition } from "../../database/definition.js";
-import type { ReachableCluster } from "../../database/reachable-cluster.js";
+import type { DefinedDatabase } from "../../store/database/create-database.js";
+import type { DatabaseDefinition } from "../../store/database/definition.js";
+import type { ReachableCluster } from "../../store/database/reachable-cluster.js";
 import {
   inspectCluster,
   type SmokeTestResult,
-} from "../../database/smoke-test/check-definition.js";
-import { listWarnings } from "../../database/smoke-test/diagnose.js";
-import { DefinitionError } from "../../database/smoke-test/mistake.js";
-import type { Survey } from "../../database/smoke-test/survey.js";
+} from "../../store/database/smoke-test/check-definition.js";
+import { listWarnings } from "../../store/database/smoke-test/diagnose.js";
+import { DefinitionError } from "../../store/database/smoke-test/mistake.js";
+import type { Survey } from "../../store/database/smoke-test/survey.js";
 
 export interface TriedCluster {
   readonly cluster: ReachableCluster;

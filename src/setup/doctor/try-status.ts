@@ -2,7 +2,7 @@
 
 import type { TestCluster } from "../../core/test-cluster.js";
 import { UsageError } from "../../core/usage-error.js";
-import { StatusChanges } from "../../diagnosis/story-statuses.js";
+import { StatusChanges } from "../../result/diagnosis/story-statuses.js";
 import { askStatus } from "../../run/status-watch.js";
 
 /**

@@ -3,10 +3,10 @@
 import { basename } from "node:path";
 import { parseArgs } from "node:util";
 import { quote } from "shlex";
-import { isQuorum } from "../../database/quorums.js";
-import type { TemplateFields } from "../../database/templates/protocols.js";
-import { isJsonTemplate } from "../../database/templates/template.js";
-import type { TlsSettings } from "../../database/tls.js";
+import { isQuorum } from "../../store/database/quorums.js";
+import type { TemplateFields } from "../../store/database/templates/protocols.js";
+import { isJsonTemplate } from "../../store/database/templates/template.js";
+import type { TlsSettings } from "../../store/database/tls.js";
 import { mapPasted, markRequests, type Pasted, readCurlLines, UnclearRequest } from "./curl.js";
 import {
   type CurlRequest,

@@ -5,7 +5,7 @@ import { parseArgs } from "node:util";
 import { split } from "shlex";
 import { errorMessage, invalidValue } from "../../../checker/base/text.js";
 import { UsageError } from "../../core/usage-error.js";
-import type { TlsSettings } from "../../database/tls.js";
+import type { TlsSettings } from "../../store/database/tls.js";
 import { nameServer, takeTlsFlags } from "./tls-flags.js";
 
 export const EXAMPLES = {

@@ -7,10 +7,10 @@ import { isObject, type Json, parseJson } from "../../../checker/base/json.js";
 import { isTooDeep, TOO_DEEP } from "../../../checker/base/nesting.js";
 import { invalidValue } from "../../../checker/base/text.js";
 import { UsageError } from "../../core/usage-error.js";
-import { isQuorum } from "../../database/quorums.js";
-import type { HttpRequest, HttpTemplate } from "../../database/templates/http.js";
-import { fromBase64 } from "../../database/templates/template.js";
-import type { TlsSettings } from "../../database/tls.js";
+import { isQuorum } from "../../store/database/quorums.js";
+import type { HttpRequest, HttpTemplate } from "../../store/database/templates/http.js";
+import { fromBase64 } from "../../store/database/templates/template.js";
+import type { TlsSettings } from "../../store/database/tls.js";
 import { type CurlRequest, type Operation, parseCurl, parseHeader } from "./curl-line.js";
 
 /** The names under which APIs take a key and a value. */

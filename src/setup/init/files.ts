@@ -7,11 +7,11 @@ import { RAW_LOGS_MARK } from "../../cluster/log-secrets.js";
 import { listWorkflowSteps } from "../../cluster/packages.js";
 import { givesPeersByName } from "../../cluster/peer-names.js";
 import { hideSecrets } from "../../core/secrets.js";
-import type { DatabaseDefinition } from "../../database/definition.js";
-import type { KnownDatabase } from "../../database/known/built-in.js";
-import type { Mistake } from "../../database/smoke-test/mistake.js";
-import { findTemplates, PROTOCOL_NAMES } from "../../database/templates/protocols.js";
-import { escapeInvisible } from "../../diagnosis/format.js";
+import { escapeInvisible } from "../../result/diagnosis/format.js";
+import type { DatabaseDefinition } from "../../store/database/definition.js";
+import type { KnownDatabase } from "../../store/database/known/built-in.js";
+import type { Mistake } from "../../store/database/smoke-test/mistake.js";
+import { findTemplates, PROTOCOL_NAMES } from "../../store/database/templates/protocols.js";
 import { listSettings } from "../doctor/describe-database.js";
 
 /**

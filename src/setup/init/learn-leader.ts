@@ -2,8 +2,8 @@
 
 import type { NodeStatus } from "../../../checker/run/run-record.js";
 import type { StatusFields } from "../../../nemesis/system.js";
-import { findStatusRequest } from "../../database/actions.js";
-import type { DatabaseDefinition } from "../../database/definition.js";
+import { findStatusRequest } from "../../store/database/actions.js";
+import type { DatabaseDefinition } from "../../store/database/definition.js";
 
 /** The statuses around an outage after which the other nodes took over. */
 export interface Takeover {

@@ -7,18 +7,18 @@ import { uniq } from "es-toolkit";
 import { isObject, type Json } from "../../../checker/base/json.js";
 import { formatList } from "../../../checker/base/text.js";
 import { sleep } from "../../../nemesis/timeout.js";
-import type { DatabaseDefinition } from "../../database/definition.js";
+import type { DatabaseDefinition } from "../../store/database/definition.js";
 import {
   ask,
   type Entry,
   hasSucceeded,
   type SentRequest,
   shows,
-} from "../../database/smoke-test/attempt.js";
-import type { Mistake } from "../../database/smoke-test/mistake.js";
-import { Sender } from "../../database/smoke-test/sender.js";
-import { type Survey, VALUES } from "../../database/smoke-test/survey.js";
-import { addDefaults, type HttpTemplate } from "../../database/templates/http.js";
+} from "../../store/database/smoke-test/attempt.js";
+import type { Mistake } from "../../store/database/smoke-test/mistake.js";
+import { Sender } from "../../store/database/smoke-test/sender.js";
+import { type Survey, VALUES } from "../../store/database/smoke-test/survey.js";
+import { addDefaults, type HttpTemplate } from "../../store/database/templates/http.js";
 import {
   followEach,
   generalizePointer,
@@ -27,9 +27,9 @@ import {
   mayHaveSiblings,
   NO_SIBLINGS,
   readEach,
-} from "../../database/templates/siblings.js";
-import { isJsonTemplate } from "../../database/templates/template.js";
-import { decodeText } from "../../database/written-values.js";
+} from "../../store/database/templates/siblings.js";
+import { isJsonTemplate } from "../../store/database/templates/template.js";
+import { decodeText } from "../../store/database/written-values.js";
 
 /** A write that waits for the other side is not awaited for longer than this. */
 const CUT_MS = 1000;

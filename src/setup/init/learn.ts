@@ -6,14 +6,18 @@
 import { omit, pick } from "es-toolkit";
 import { isObject, type Json, sameJson } from "../../../checker/base/json.js";
 import { UsageError } from "../../core/usage-error.js";
-import type { DatabaseDefinition } from "../../database/definition.js";
-import { findEndpoint } from "../../database/reachable-cluster.js";
-import { hasSucceeded } from "../../database/smoke-test/attempt.js";
-import { describeRedirect, describeSuccess } from "../../database/smoke-test/corrections.js";
-import { listWarnings } from "../../database/smoke-test/diagnose.js";
-import { DefinitionError, formatSetting, type Mistake } from "../../database/smoke-test/mistake.js";
-import type { Survey } from "../../database/smoke-test/survey.js";
-import type { TemplateFields } from "../../database/templates/protocols.js";
+import type { DatabaseDefinition } from "../../store/database/definition.js";
+import { findEndpoint } from "../../store/database/reachable-cluster.js";
+import { hasSucceeded } from "../../store/database/smoke-test/attempt.js";
+import { describeRedirect, describeSuccess } from "../../store/database/smoke-test/corrections.js";
+import { listWarnings } from "../../store/database/smoke-test/diagnose.js";
+import {
+  DefinitionError,
+  formatSetting,
+  type Mistake,
+} from "../../store/database/smoke-test/mistake.js";
+import type { Survey } from "../../store/database/smoke-test/survey.js";
+import type { TemplateFields } from "../../store/database/templates/protocols.js";
 import type { TriedCluster } from "../doctor/try-database.js";
 import { describeOpen } from "./files.js";
 import { learnSiblings } from "./learn-siblings.js";

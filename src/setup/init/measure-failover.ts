@@ -8,13 +8,13 @@ import { listStatuses, type NodeStatus } from "../../../checker/run/run-record.j
 import { withOptions } from "../../config/options.js";
 import { requireResolved } from "../../config/resolve-test.js";
 import type { Measurements } from "../../core/observer.js";
+import { MEASUREMENT } from "../../core/plan/named-trials.js";
 import type { TestSource } from "../../core/resolved-test.js";
-import { STATUS_TIMEOUT_MS } from "../../database/actions.js";
-import { RUN_FILES } from "../../directory/files.js";
-import { readHistoryFile } from "../../directory/history-file.js";
-import type { RunControls } from "../../harness/run-controls.js";
-import { runResolvedTest } from "../../harness/run-test.js";
-import { MEASUREMENT } from "../../plan/named-trials.js";
+import { RUN_FILES } from "../../result/directory/files.js";
+import { readHistoryFile } from "../../result/directory/history-file.js";
+import type { RunControls } from "../../run/placement/run-controls.js";
+import { runResolvedTest } from "../../run/placement/run-test.js";
+import { STATUS_TIMEOUT_MS } from "../../store/database/actions.js";
 import type { Takeover } from "./learn-leader.js";
 
 /** The failover time is rounded up to a multiple of this, because elections vary in length. */

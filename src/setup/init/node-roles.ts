@@ -5,16 +5,16 @@
 
 import { errorMessage, formatTable } from "../../../checker/base/text.js";
 import { shorten } from "../../core/exchange-text.js";
-import type { DatabaseDefinition } from "../../database/definition.js";
+import type { DatabaseDefinition } from "../../store/database/definition.js";
 import {
   hasSucceeded,
   isAbsent,
   isNotItsJob,
   type SentRequest,
-} from "../../database/smoke-test/attempt.js";
-import type { Mistake } from "../../database/smoke-test/mistake.js";
-import { GRACE_MS } from "../../database/smoke-test/sender.js";
-import type { Survey } from "../../database/smoke-test/survey.js";
+} from "../../store/database/smoke-test/attempt.js";
+import type { Mistake } from "../../store/database/smoke-test/mistake.js";
+import { GRACE_MS } from "../../store/database/smoke-test/sender.js";
+import type { Survey } from "../../store/database/smoke-test/survey.js";
 
 /**
  * - refused: the node says that this is not its job.

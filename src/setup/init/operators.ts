@@ -2,7 +2,7 @@
 
 import { invalidValue } from "../../../checker/base/text.js";
 import { UsageError } from "../../core/usage-error.js";
-import type { DatabaseDefinition } from "../../database/definition.js";
+import type { DatabaseDefinition } from "../../store/database/definition.js";
 import { markAddresses } from "./commands.js";
 import { parseCurl } from "./curl-line.js";
 import { parseCommand } from "./draft.js";

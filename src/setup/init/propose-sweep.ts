@@ -2,14 +2,14 @@
 
 import { sortBy, uniqBy } from "es-toolkit";
 import { KVTEST } from "../../core/own-command.js";
-import type { DatabaseDefinition } from "../../database/definition.js";
+import type { DatabaseDefinition } from "../../store/database/definition.js";
 import {
   countsCopies,
   isQuorum,
   listQuorums,
   type Quorum,
   reviewQuorumSettings,
-} from "../../database/quorums.js";
+} from "../../store/database/quorums.js";
 
 /** The quorums in the requests, arguments, variables and settings of a definition whose nodes are final. */
 export function listAllQuorums(

@@ -2,7 +2,7 @@
 
 import { isIP } from "node:net";
 import { homedir } from "node:os";
-import type { TlsSettings } from "../../database/tls.js";
+import type { TlsSettings } from "../../store/database/tls.js";
 
 /** The flags of curl, grpcurl, redis-cli, ncat and openssl s_client, by the field that they set. */
 const FLAGS = [

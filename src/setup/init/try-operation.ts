@@ -4,8 +4,8 @@ import { findDetails } from "../../../checker/checks.js";
 import { withOptions } from "../../config/options.js";
 import { requireResolved } from "../../config/resolve-test.js";
 import type { TestSource } from "../../core/resolved-test.js";
-import type { RunControls } from "../../harness/run-controls.js";
-import { runResolvedTest } from "../../harness/run-test.js";
+import type { RunControls } from "../../run/placement/run-controls.js";
+import { runResolvedTest } from "../../run/placement/run-test.js";
 
 export interface TriedOperation {
   readonly works: boolean;

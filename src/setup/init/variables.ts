@@ -1,8 +1,8 @@
 /** Keeps the secrets of a definition out of the files that `kvtest init` tells the user to commit. */
 
 import { isSecretName, replaceTexts } from "../../core/secrets.js";
-import type { DatabaseDefinition } from "../../database/definition.js";
-import { formatVariable, replaceNamedSecrets } from "../../database/definition-secrets.js";
+import type { DatabaseDefinition } from "../../store/database/definition.js";
+import { formatVariable, replaceNamedSecrets } from "../../store/database/definition-secrets.js";
 
 /** A variable that takes the place of a secret. */
 export interface SecretVariable {

@@ -12,7 +12,7 @@ import { tmpdir } from "node:os";
 import { join, resolve } from "node:path";
 import { parseArgs } from "node:util";
 import { chunk, meanBy, median } from "es-toolkit";
-import { listAllowedCores } from "../../../src/search/processors.js";
+import { listAllowedCores } from "../../../src/search/pool/processors.js";
 import { type Answer, type Gate, runGate } from "./run-gate.js";
 import { listQuestions } from "./stores.js";
 

@@ -6,10 +6,10 @@ import { basename, dirname, join } from "node:path";
 import { attempt, sum, sumBy } from "es-toolkit";
 import { execa } from "execa";
 import { readProcess } from "../../../nemesis/host/processes.js";
-import { readSuiteFile } from "../../../src/gate/suite-file.js";
-import type { TestResult } from "../../../src/gate/test-result.js";
-import { listTrialRecords } from "../../../src/record/records.js";
-import { isNeeded, type TrialRecord } from "../../../src/record/trial.js";
+import { readSuiteFile } from "../../../src/search/gate/suite-file.js";
+import type { TestResult } from "../../../src/search/gate/test-result.js";
+import { listTrialRecords } from "../../../src/search/record/records.js";
+import { isNeeded, type TrialRecord } from "../../../src/search/record/trial.js";
 import { prepareStore, type Question } from "./stores.js";
 
 export interface Gate {

@@ -8,9 +8,9 @@ import {
   type HistoryEvent,
   pairEvents,
 } from "../../../checker/index.js";
-import { parseReply } from "../../../src/database/templates/template.js";
-import { diagnose } from "../../../src/diagnosis/violations.js";
 import { toHistory } from "../../../src/library/matchers.js";
+import { diagnose } from "../../../src/result/diagnosis/violations.js";
+import { parseReply } from "../../../src/store/database/templates/template.js";
 import { longTest } from "../../support/long-tests.js";
 import { events, inTurn } from "./in-turn.js";
 

@@ -8,7 +8,7 @@ import type { HistoryEvent, Json } from "../../../checker/history/event.js";
 import type { Operation } from "../../../checker/history/operation.js";
 import { pairEvents } from "../../../checker/history/pair.js";
 import { checkLinearizable, defineModel, INCONSISTENT } from "../../../checker/index.js";
-import { HistoryWriter } from "../../../src/directory/history-writer.js";
+import { HistoryWriter } from "../../../src/result/directory/history-writer.js";
 
 type Call = readonly [f: string, value: Json, result?: Json];
 type Step = (level: Json, op: Operation) => Json | typeof INCONSISTENT;

@@ -10,8 +10,8 @@ import {
   formatLatency,
   summarizeAvailability,
 } from "../../../checker/run/performance-text.js";
-import { measureLimit } from "../../../src/check/limits.js";
 import { type Limit, parseExpectation } from "../../../src/core/expectation.js";
+import { measureLimit } from "../../../src/result/check/limits.js";
 import { cas, history, type Line, r, w } from "../staleness/histories.js";
 
 // One event is one millisecond.

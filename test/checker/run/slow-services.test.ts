@@ -4,7 +4,7 @@
 
 import { expect, test } from "vitest";
 import { listRefusalKinds } from "../../../checker/run/services.js";
-import { createLimitChecker } from "../../../src/check/limits.js";
+import { createLimitChecker } from "../../../src/result/check/limits.js";
 import { call, fault, type Line, note, toHistory } from "./complete-run.js";
 
 const cas = (node: string) => call(node, "cas", [1, 1]);

@@ -3,7 +3,7 @@ import { checkHistory } from "../../../checker/check-history.js";
 import type { Json } from "../../../checker/history/event.js";
 import { endOf, type History, type Operation } from "../../../checker/history/operation.js";
 import { checkBank } from "../../../checker/workload/bank.js";
-import { resultOf } from "../../check/result-of.js";
+import { resultOf } from "../../result/check/result-of.js";
 import { between, drawn, forAll } from "../../support/drawn.js";
 import { rounds } from "../../support/rounds.js";
 import { events, inTurn } from "../history/in-turn.js";

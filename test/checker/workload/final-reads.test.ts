@@ -2,8 +2,8 @@
 
 import { expect, test } from "vitest";
 import { checkHistory } from "../../../checker/check-history.js";
-import { explainFindings } from "../../../src/diagnosis/diagnosis-text.js";
-import { diagnose } from "../../../src/diagnosis/violations.js";
+import { explainFindings } from "../../../src/result/diagnosis/diagnosis-text.js";
+import { diagnose } from "../../../src/result/diagnosis/violations.js";
 import { events, inTurn } from "../history/in-turn.js";
 
 /** `answers`: of the final reads at n1, n2 and so on; null for one that timed out. */

@@ -3,7 +3,7 @@ import type { Json } from "../../../checker/history/event.js";
 import type { Operation } from "../../../checker/history/operation.js";
 import { checkFifoQueue } from "../../../checker/workload/queue.js";
 import { checkTotalQueue } from "../../../checker/workload/total-queue.js";
-import { resultOf } from "../../check/result-of.js";
+import { resultOf } from "../../result/check/result-of.js";
 import { drawn, forAll } from "../../support/drawn.js";
 import { longTest } from "../../support/long-tests.js";
 import { rounds } from "../../support/rounds.js";

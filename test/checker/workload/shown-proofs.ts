@@ -4,8 +4,8 @@ import { expect } from "vitest";
 import type { History, Operation } from "../../../checker/history/operation.js";
 import { type JudgeOptions, judgeHistory } from "../../../checker/judge.js";
 import { type CheckableWorkload, checkerForWorkload } from "../../../checker/workload/workload.js";
-import { diagnose } from "../../../src/diagnosis/violations.js";
-import { tellFirst } from "../../diagnosis/first-story.js";
+import { diagnose } from "../../../src/result/diagnosis/violations.js";
+import { tellFirst } from "../../result/diagnosis/first-story.js";
 
 /** The invocations that the one violation of a history shows, and the story that explains them. */
 export function showProof(
