@@ -18,6 +18,7 @@ import { escapeInvisible } from "../result/diagnosis/format.js";
 import { createDirectory, formatRunId } from "../result/directory/create-run.js";
 import { SWEEP_FILES } from "../result/directory/files.js";
 import { WALKING_TIME } from "../search/pool/flags.js";
+import { describeRecommendation } from "../search/sweep/describe-sweep.js";
 import {
   KEYS,
   MEASURING_TIME,
@@ -27,7 +28,7 @@ import {
   type SweepFlags,
   WORKLOAD,
 } from "../search/sweep/plan.js";
-import { describeRecommendation, type SweepReport } from "../search/sweep/report.js";
+import type { SweepReport } from "../search/sweep/report.js";
 import { tabulateSweep } from "../search/sweep/table.js";
 import type { WrittenSweep } from "../search/sweep/write-sweep.js";
 import { EXIT, exitCodeOf, warn } from "./exit.js";

@@ -76,8 +76,9 @@ function planWalk(text: string, input: PlanInput): ParseResult<readonly Trial[]>
   const written = listCleanLines(text).flatMap((line) => line.split(";"));
   const { lines, turns } = upgradeWalk(written, input.test.nodes);
   const walk = parseWalk(lines, input.test.nodes);
-  if (!walk.ok)
+  if (!walk.ok) {
     return { ok: false, problems: walk.problems.map((one) => `${nameOption("faults")}: ${one}`) };
+  }
 
   const first = buildWalk(input, walk.value);
   const others = range(1, turns).map((turn) => repeatWalk(first, input, { turn }));

@@ -27,6 +27,7 @@ import {
   orWord,
   SWITCH,
   text,
+  toFlag,
 } from "../core/option.js";
 import type { TestSource } from "../core/resolved-test.js";
 import { NAMED_NODES_MAX, NODES_MAX, nameNodes } from "../core/test-spec.js";
@@ -326,7 +327,7 @@ export function splitSettings({ set = {} }: GivenOptions): {
 /** The options as arguments of `kvtest run`, for people to copy. No program reads them. */
 export const formatOptions = (options: GivenOptions): readonly string[] =>
   Object.entries(options).flatMap(([name, value]) => {
-    const flag = nameOption(name);
+    const flag = toFlag(name);
     if (value === undefined || value === false) return [];
     if (name !== "set" && name !== "nodeCommand") {
       return value === true ? [flag] : [flag, formatValue(value)];

@@ -26,8 +26,9 @@ const HOST_NAME = /^[\w][\w.:@%-]*$/;
  * become arguments of `ssh` and others.
  */
 function findHostProblems({ hosts, via }: Partial<Values<typeof HOST_OPTIONS>>): readonly string[] {
-  if (hosts === undefined)
+  if (hosts === undefined) {
     return via === undefined ? [] : [`${spell("via")} "${via}" requires ${spell("hosts")}`];
+  }
 
   const problems: string[] = [];
   if (!hosts.every((name, i) => HOST_NAME.test(name) && hosts.indexOf(name) === i)) {

@@ -166,8 +166,9 @@ export function chooseAllFaults(target: FaultTarget, problems: string[]): FaultC
   const possible = listPossibleFaults(target);
   const promised = possible.filter(({ keepsExpectations }) => keepsExpectations);
   const faults = promised.length > 0 ? promised : possible;
-  if (faults.length === 0)
+  if (faults.length === 0) {
     problems.push(`${spell("nemesis")} all: this cluster supports no faults`);
+  }
 
   const { options } = target.loaded;
   const isDrawn = target.database.writeSchedule !== undefined;

@@ -177,7 +177,7 @@ longTest("a leader that is cut off for 9 of 10 s misses all limits on its servic
   const suite = join(repoRoot, "test/run/write-outage.yaml");
   const { exitCode, stdout } = await kvtestHere(["ci", suite], dir);
   expect(exitCode).toBe(1);
-  for (const limit of ["availability", "outage", "p99", "throughput"]) {
+  for (const limit of ["availability", "downtime", "p99", "throughput"]) {
     expect(stdout.replace(/\s+/g, " ").toLowerCase()).toContain(`${limit} of writes`);
   }
 });

@@ -23,8 +23,9 @@ import {
 } from "../../result/report/runs-page.js";
 import { renderProse } from "../../result/report/sentence.js";
 import { listAxes, listSweepCharts } from "./charts.js";
+import { describeRecommendation } from "./describe-sweep.js";
 import { WISHES } from "./recommendation.js";
-import { describeRecommendation, type SweepReport } from "./report.js";
+import type { SweepReport } from "./report.js";
 import {
   findNeeded,
   isGuaranteed,

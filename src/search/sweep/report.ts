@@ -2,7 +2,6 @@
 
 import { uniq } from "es-toolkit";
 import type { Commit } from "../../core/commit.js";
-import type { Result } from "../../result/diagnosis/result.js";
 import { listTrialRecords, type SearchRecord } from "../record/records.js";
 import type { SweepScope } from "./plan.js";
 import {
@@ -12,7 +11,6 @@ import {
   withholdRecommendation,
 } from "./recommendation.js";
 import { judgeSweep, type SettingSummary } from "./rows.js";
-import { tabulateSweep } from "./table.js";
 
 /** The content of `sweep.json`. */
 export interface SweepReport extends Omit<SweepScope, "settings"> {
@@ -69,26 +67,5 @@ export function reportSweep(scope: SweepScope, state: SweepState): SweepReport {
       gaps.length > 0
         ? withholdRecommendation(gaps)
         : doubtUndeclared(recommendSetting(settings, interrupted), settings, undeclared),
-  };
-}
-
-/** What a sweep recommends. `dir` is its folder. */
-export function describeRecommendation(report: SweepReport, dir: string): Result {
-  const { status, title, sentences, setting, story = null } = report.recommendation;
-  return {
-    status,
-    mark: "",
-    subject: null,
-    title,
-    verdict: status,
-    reason: "",
-    defects: [],
-    violations: [],
-    outline: setting === null ? {} : { untested: report.settings[setting]!.untested },
-    logged: [],
-    advice: null,
-    dir,
-    command: report.interrupted ? report.command : null,
-    sweep: { table: tabulateSweep(report), reasons: sentences, story },
   };
 }
