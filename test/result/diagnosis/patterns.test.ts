@@ -314,7 +314,7 @@ test.each(TWINS_OF_RUNS)("%s is found in a run, and not in its twin", (pattern, 
 test("every pattern has a case", () => {
   const tested = new Set([...OPPOSITES, ...TWINS, ...TWINS_OF_RUNS].map(([pattern]) => pattern));
   tested.add("dependency cycle");
-  // It needs a whole run; see ../run/takeovers.test.ts.
+  // It needs a whole run; see test/run/takeovers.test.ts.
   tested.add("split brain");
   expect(PATTERN_NAMES.filter((name) => !tested.has(name))).toEqual([]);
 });
