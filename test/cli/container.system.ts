@@ -13,7 +13,7 @@ import { listProcesses, repoRoot, until } from "./kvtest.js";
 import { createLaptop, INIT } from "./laptop.js";
 
 const PROGRAMS =
-  "node sh bash env cat chmod mkdir rm sleep timeout hostname ps pidwait mount umount unshare nsenter setpriv ip ss tc nft tini";
+  "node sh bash env cat sed chmod mkdir rm sleep timeout hostname ps pidwait mount umount unshare nsenter setpriv ip ss tc nft tini";
 const PACKAGES =
   "shlex dockerfile-ast vscode-languageserver-types vscode-languageserver-textdocument @balena fzstd jiti fast-check pure-rand vega-interpreter vega-util";
 
