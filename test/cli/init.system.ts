@@ -127,6 +127,7 @@ test("a correct store with a second port, a join flag and failing followers pass
 
 /** The questions about operators, each with the empty answer. */
 const NO_OPERATORS = [
+  "thinks of itself",
   "hands the lead",
   "removes the member",
   "take a snapshot",
