@@ -154,6 +154,7 @@ export class AddressTranslation {
       await nft(end, rules);
       this.#loaded.set(end, rules);
     };
+
     const loadAll = (owned: OwnedPorts): Promise<unknown> => {
       const loads = this.#options.nodes.map((node) =>
         load(node.name, this.#formatNodeRules(node, owned)),
@@ -169,6 +170,7 @@ export class AddressTranslation {
       this.#routed = owned;
       await loadAll(owned);
     };
+
     const updated = this.#updated.then(reroute);
     this.#updated = updated.catch(() => undefined);
     return updated;

@@ -95,29 +95,24 @@ function findInTest(
   const { database, run } = test;
   // `database` may also be a whole test.
   const definition = isMap(database) && !("database" in database) ? database : {};
-  const misplaced = [
-    ...findAmong(test, path, own),
-    ...findAmong(run, [...path, "run"], [RUN]),
+  const isKnown = typeof database === "string" && DATABASES.has(database);
+  const longForm = isKnown ? `, as in database: { extends: ${database}, ... }` : "";
+  return [
+    ...findAmong(test, path, own, longForm),
+    ...findAmong(run, [...path, "run"], [RUN], longForm),
     ...findAmong(definition, [...path, "database"], [DATABASE]),
     ...[...PARTS].flatMap(([field, part]) =>
       findAmong(definition[field], [...path, "database", field], [part]),
     ),
   ];
-  if (typeof database !== "string") return misplaced;
-
-  const longForm = `, as in database: { extends: ${database}, ... }`;
-  const isKnown = DATABASES.has(database);
-  return misplaced.map((one) =>
-    isKnown && one.problem.endsWith(DATABASE.name)
-      ? { ...one, problem: one.problem + longForm }
-      : one,
-  );
 }
 
+/** @param longForm says how to give fields to a database that is only named */
 function findAmong(
   map: unknown,
   path: Misplaced["path"],
   own: readonly Parent[],
+  longForm = "",
 ): readonly Misplaced[] {
   const foreign = Object.keys(isMap(map) ? map : {}).filter(
     (field) => !own.some(({ has }) => has(field)),
@@ -129,7 +124,9 @@ function findAmong(
       .filter(({ length }) => length > 0);
     if (parents.length === 0) return [];
 
-    const problem = `misplaced field: it belongs ${parents.map(({ name }) => name).join(", or ")}`;
+    const places = parents.map(({ name }) => name).join(", or ");
+    const example = parents.at(-1) === DATABASE ? longForm : "";
+    const problem = `misplaced field: it belongs ${places}${example}`;
     return { path: [...path, field], problem };
   });
 }

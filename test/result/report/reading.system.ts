@@ -92,7 +92,7 @@ describe.skipIf(hasNoBrowser)("a reader", { concurrent: false }, () => {
   }, 600_000);
   afterAll(() => browser.close());
 
-  test("is told the true reason for more rows than clients", async () => {
+  test("learns why there are more rows than clients", async () => {
     const load = { clients: 1, threads: 4 };
     const run = recordRun([WALK, write("n1", "v0", 1), read("n2", "v0", null)], [], { load });
     await openInput({ ...run, config: { ...run.config!, concurrency: 1 } });
@@ -220,7 +220,7 @@ describe.skipIf(hasNoBrowser)("a reader", { concurrent: false }, () => {
     expect(await findFaults(page)).toEqual([]);
   });
 
-  test("is told why a gate has timed no failover and no restart", async () => {
+  test("learns why a gate has timed no failover and no restart", async () => {
     const served = {
       id: "all-served",
       name: "served",
